@@ -66,7 +66,7 @@ func TestJoin_outboundOnly(t *testing.T) {
 	})
 	t.Run("its join command names another server, also while it is stopped", func(t *testing.T) {
 		for range 2 {
-			want := "awa-agent join " + first.addr + " " + token + "\n"
+			want := "awa-agent join " + first.addr + " - <<< " + token + "\n"
 			if got := nat.mustRun("", &initCmd{ShowJoin: true}); got != want {
 				t.Errorf("init --show-join prints %q, want %q", got, want)
 			}

@@ -24,7 +24,7 @@ import (
 // Init sets up a first server. A second run changes nothing.
 func TestInit(t *testing.T) {
 	b := newTestServer(t, "web1")
-	line := "awa-agent join ADDR "
+	line := "awa-agent join ADDR - <<< "
 	out := b.mustRun("", &initCmd{})
 	keys := readKeys(t, filepath.Join(b.dir, "cluster.key"))
 	end := "\n\nOn every other server, install the package and run as root:\n" + line + setup.Token(keys) +
@@ -296,9 +296,9 @@ func TestJoin_refused(t *testing.T) {
 		"a letter exchanged": {token: token[:9] + otherLetter(token[9:10]) + token[10:], want: cut},
 		"of another cluster": {token: otherToken, want: "the token doesn't match the cluster of FIRST: on FIRST, run " +
 			"awa-agent init --show-join"},
-		"no server": {host: token, want: "the server is missing before the token: use awa-agent join HOST TOKEN"},
+		"no server": {host: token, want: "the server is missing before the token: use awa-agent join HOST - <<< TOKEN"},
 		"a token in a list": {host: "web1," + token, token: token, want: "the server is missing before the token: " +
-			"use awa-agent join HOST TOKEN"},
+			"use awa-agent join HOST - <<< TOKEN"},
 		"the failure that got furthest": {host: unknownHost + "," + closed + "," + first.addr, token: otherToken,
 			want: "the token doesn't match the cluster of FIRST: on FIRST, run awa-agent init --show-join"},
 		"two, with a blank": {host: "web1 web2", token: token, want: oneServer},
@@ -344,7 +344,7 @@ func TestJoin_refused(t *testing.T) {
 
 // Without a host and a token, join says where to get them.
 func TestJoin_bare(t *testing.T) {
-	const want = "awa-agent: type the line awa-agent join HOST TOKEN that awa-agent init --show-join prints on the first " +
+	const want = "awa-agent: type the line that awa-agent init --show-join prints on the first " +
 		"server (see awa-agent join --help)\n"
 	for _, args := range [][]string{{"join"}, {"join", "--my-host", "web2"}} {
 		var out, errs strings.Builder

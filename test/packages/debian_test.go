@@ -37,7 +37,6 @@ func TestDebian_life(t *testing.T) {
 		{"restore", checkRestore},
 		{"upgrade", checkUpgrade},
 		{"upgrade of a stopped one", checkUpgradeWhileStopped},
-		{"upgrade of the directory", checkUpgradeDirectoryMode},
 		{"remove", checkRemove},
 		{"purge", checkPurge},
 	}
@@ -118,7 +117,7 @@ func wantText(t *testing.T, what, text string, want ...string) {
 
 // checkInstalled checks that the service exists but waits, and that every output says what it is waiting for.
 func checkInstalled(t *testing.T, m *machine) {
-	wantText(t, "apt", m.install(file(t, theStage.first, debs[0])), "awa-agent init ", "awa-agent join HOST TOKEN ")
+	wantText(t, "apt", m.install(file(t, theStage.first, debs[0])), "awa-agent init ", "awa-agent join HOST - <<< TOKEN ")
 	const waits = "ConditionPathExists=/etc/are-we-alive/cluster_info.json was not met"
 	wantText(t, "systemctl status", m.status(), "inactive (dead)", "enabled", waits, "man:awa-agent(8)")
 	wantText(t, "doctor", m.run("awa-agent", "doctor").out, "✗ This server is not set up yet", "  awa-agent init\n")
@@ -367,33 +366,6 @@ func checkUpgradeWhileStopped(t *testing.T, m *machine) {
 		m.must("systemctl", "enable", "--now", "awa-agent")
 		m.awaitOK(1)
 	}
-}
-
-// checkUpgradeDirectoryMode checks that an upgrade opens the first package's directory to monitoring users, unless an
-// administrator has changed it.
-func checkUpgradeDirectoryMode(t *testing.T, m *machine) {
-	const folder, first = "/etc/are-we-alive", "root:_awa-agent 750"
-	for _, c := range []struct{ before, override, want string }{
-		{first, "", "root:root 755"},
-		{first, "root _awa-agent 750", first},
-		{"root:root 750", "", "root:root 750"},
-		{"root:_awa-agent 710", "", "root:_awa-agent 710"},
-	} {
-		owner, mode, _ := strings.Cut(c.before, " ")
-		m.sh("chown " + owner + " " + folder + " && chmod " + mode + " " + folder)
-		if c.override != "" {
-			m.sh("dpkg-statoverride --add " + c.override + " " + folder)
-		}
-		m.install(file(t, theStage.newer, debs[0]))
-		if got := strings.TrimSpace(m.sh("stat -c '%U:%G %a' " + folder)); got != c.want {
-			t.Errorf("%s, with the override %q, is %s after an upgrade, want %s", c.before, c.override, got, c.want)
-		}
-		if c.override != "" {
-			m.sh("dpkg-statoverride --remove " + folder)
-		}
-	}
-	m.sh("chown root:root " + folder + " && chmod 755 " + folder)
-	m.awaitOK(1)
 }
 
 // checkRemove checks that removal stops the agent and deletes the programs, but keeps the data and

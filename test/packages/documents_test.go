@@ -29,7 +29,7 @@ func codeOf(t *testing.T, name, section string) []string {
 // no mirrors.
 func (m *machine) follow(block string, names ...string) string {
 	m.t.Helper()
-	return m.sh(asReader + strings.NewReplacer(names...).Replace(block))
+	return m.must("bash", "-c", asReader+strings.NewReplacer(names...).Replace(block))
 }
 
 // asReader makes a shell stop at the first failure, and lets apt install a package file without asking. The umask is a
@@ -64,7 +64,7 @@ func setUpFounder(t *testing.T, name string) *machine {
 	t.Helper()
 	m := newServer(t, name, 1, nil)
 	block, _ := setUpBlocks(t)
-	wantText(t, "init", m.follow(block), "awa-agent join "+name+" awa1", "1 node online", name+":25483")
+	wantText(t, "init", m.follow(block), "awa-agent join "+name+" - <<< awa1", "1 node online", name+":25483")
 	return m
 }
 

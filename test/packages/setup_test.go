@@ -63,7 +63,7 @@ func TestDebian_setUp(t *testing.T) {
 	s.add(web1, first, result{out: web1.follow(first)})
 	token := web1.token()
 	s.add(web2, other, result{out: web2.follow(other, "TOKEN", token)})
-	other = strings.Replace(other, "awa-agent join web1 TOKEN", "echo TOKEN | awa-agent join web1 -", 1)
+	other = strings.Replace(other, "awa-agent join web1 - <<< TOKEN", "echo TOKEN | awa-agent join web1 -", 1)
 	s.add(web3, other, result{out: web3.follow(usualUmask+other, "TOKEN", token)})
 	t.Logf("three servers were set up in %.1f s", time.Since(s.began).Seconds())
 

@@ -23,7 +23,7 @@ const (
 
 // try types commands on the server, and adds them to the transcript. It returns their output.
 func (m *server) try(commands string) (string, error) {
-	r := m.run("sh", "-c", asReader+commands)
+	r := m.run("bash", "-c", asReader+commands)
 	printed := r.out
 	if r.code != 0 {
 		printed = fmt.Sprintf("%s[exit code %d]", r.all(), r.code)

@@ -125,7 +125,7 @@ func (b *branch) showJoin(m *server) (contact, token string) {
 
 // joinIn returns the arguments of the join command in init's output.
 func (b *branch) joinIn(out string) (contact, token string) {
-	found := regexp.MustCompile(`(?m)awa-agent join (\S+) (\S+)$`).FindStringSubmatch(out)
+	found := regexp.MustCompile(`(?m)awa-agent join (\S+) - <<< (\S+)$`).FindStringSubmatch(out)
 	if found == nil {
 		b.t.Fatalf("init prints no command like the guide's:\n%s", out)
 	}

@@ -13,7 +13,9 @@ func TestToken(t *testing.T) {
 		for name, text := range map[string]string{
 			"as it is":         token,
 			"with line breaks": "\n " + token[:20] + "\r\n  " + token[20:30] + "\t" + token[30:] + "\n",
-			"in its line":      "awa-agent join awa12 " + token + "\n",
+			"in its line":      "awa-agent join awa12 - <<< " + token + "\n",
+			"as an argument":   "awa-agent join awa12 " + token + "\n",
+			"without a shell":  "- <<< " + token,
 		} {
 			if got := ParseToken(text); len(got) != n || !got[0].Equal(keys[0]) || !got[n-1].Equal(keys[n-1]) {
 				t.Errorf("%s, a token of %d keys has %v", name, n, got)
