@@ -192,9 +192,10 @@ func (m *Monitor) logChanges(before, after Faults) {
 	}
 }
 
-// Describe adds the active faults to a ping answer.
+// Describe adds the active faults and the unwatched file systems to a ping answer.
 func (m *Monitor) Describe(self *awa.Self) {
 	self.Disks = m.Faults()
+	self.Unwatched = m.Unwatched()
 	for _, code := range codes {
 		if self.Disks[code] != "" && !code.Derived() && !slices.Contains(self.Health, code) {
 			self.Health = append(self.Health, code)

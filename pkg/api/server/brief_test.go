@@ -26,7 +26,8 @@ func TestHandler_briefStatus(t *testing.T) {
 	}
 	for _, n := range want.Nodes {
 		if s := n.Self; s != nil {
-			*s = awa.Self{Name: s.Name, UID: s.UID, Started: s.Started, Booted: s.Booted, Version: s.Version, Sees: s.Sees}
+			*s = awa.Self{Name: s.Name, UID: s.UID, Started: s.Started, Booted: s.Booted, Version: s.Version, Sees: s.Sees,
+				Unwatched: s.Unwatched}
 		}
 	}
 	if !reflect.DeepEqual(got, want) {

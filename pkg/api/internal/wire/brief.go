@@ -16,6 +16,8 @@ type BriefSelf struct {
 	Booted  int64    `json:"booted,omitempty"`
 	Version string   `json:"version"`
 	Sees    []uint64 `json:"sees"`
+
+	Unwatched []string `json:"unwatched,omitempty"`
 }
 
 // NewBriefNodeStatus returns a node as it is in a brief status.
@@ -24,6 +26,7 @@ func NewBriefNodeStatus(n awa.NodeStatus) BriefNodeStatus {
 	if s := n.Self; s != nil {
 		brief.Status = &BriefSelf{
 			Name: s.Name, UID: s.UID, Started: s.Started, Booted: s.Booted, Version: s.Version, Sees: s.Sees,
+			Unwatched: s.Unwatched,
 		}
 	}
 	return brief
