@@ -204,7 +204,7 @@ func stiffPhrases() map[string]string {
 func TestWords_messages(t *testing.T) {
 	t.Parallel()
 	exempt := []string{
-		"pkg/awa/released.go", "pkg/awa/why.go", // released programs parse these texts
+		"pkg/awa/oldevents.go", "pkg/awa/why.go", // stored events have these texts
 		"pkg/report/plain.go", "packaging/handlers/common.sh", // a plugin's output can't have an apostrophe
 	}
 	texts := map[string]string{}

@@ -144,8 +144,8 @@ func (r *Replica) otherListCondition(l peerList) awa.Condition {
 			"compare `awa-agent node list` with the list of "+name+". Stop the wrong agent, move its data directory "+
 				"away and start it with join, or remove the address from its list")
 	case awa.Diverged:
-		detail, do := code.Condition(name).Parts()
-		return awa.NewCondition(code, "", detail, do)
+		usual := code.Condition(name)
+		return awa.NewCondition(code, "", usual.Detail, usual.Do)
 	}
 	return awa.Condition{}
 }

@@ -58,15 +58,6 @@ func causeInText(stage Stage, text string) Cause {
 	return CauseOther
 }
 
-// Parts returns what is wrong and what to do; see Condition.Detail and Condition.Do.
-func (c Condition) Parts() (detail, do string) {
-	if c.Detail != "" {
-		return c.Detail, c.Do
-	}
-	detail, do, _ = strings.Cut(c.Text, ": ")
-	return detail, strings.ReplaceAll(strings.TrimSuffix(do, "."), commandMark, "'")
-}
-
 // CheckState returns the state of the local check that e raises, or "" for another event.
 func (e Event) CheckState() CheckState {
 	_, isCheck := e.Code.CheckName()
