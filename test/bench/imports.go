@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"os"
 	"strings"
 	"time"
@@ -64,7 +65,7 @@ func websiteImport(ctx context.Context, b *bench) (err error) {
 	if err != nil {
 		return err
 	}
-	farm, err := startWebFarm(dir, nodeedit.MaxWebsites)
+	farm, err := startWebFarm(dir, nodeedit.MaxWebsites, func(http.ResponseWriter, *http.Request) {})
 	if err != nil {
 		return err
 	}
