@@ -10,7 +10,7 @@ import (
 	"syscall"
 	"testing"
 
-	"are-we-alive/pkg/api/server"
+	"are-we-alive/agent/server"
 	"are-we-alive/pkg/trust"
 	"are-we-alive/test/support/testaid"
 )

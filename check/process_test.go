@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"are-we-alive/pkg/api/server"
+	"are-we-alive/agent/server"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/test/support/say"
 	"are-we-alive/test/support/testaid"

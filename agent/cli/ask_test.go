@@ -9,8 +9,8 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"are-we-alive/agent/server"
 	"are-we-alive/pkg/api"
-	"are-we-alive/pkg/api/server"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/conf"
 	"are-we-alive/pkg/trust"

@@ -16,8 +16,8 @@ import (
 	"unicode/utf16"
 
 	"are-we-alive/agent/list/backup"
+	"are-we-alive/agent/server"
 	"are-we-alive/pkg/api"
-	"are-we-alive/pkg/api/server"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/trust"
 	"are-we-alive/test/support/testaid"

@@ -13,7 +13,7 @@ import (
 
 	"are-we-alive/agent/availability"
 	"are-we-alive/agent/events"
-	"are-we-alive/pkg/api/server"
+	"are-we-alive/agent/server"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/test/support/testaid"
 )

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"are-we-alive/agent/list/backup"
-	"are-we-alive/pkg/api/server"
+	"are-we-alive/agent/server"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/test/support/testaid"
 )

@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
+	"are-we-alive/agent/server"
 	"are-we-alive/agent/web/page"
-	"are-we-alive/pkg/api/server"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/test/support/testaid"
 )

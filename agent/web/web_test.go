@@ -9,7 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"are-we-alive/pkg/api/server"
+	"are-we-alive/agent/server"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/test/support/testaid"
 )

@@ -10,8 +10,8 @@ import (
 	"testing"
 	"testing/iotest"
 
-	"are-we-alive/pkg/api/internal/wire"
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/wire"
 	"are-we-alive/test/support/testaid"
 )
 

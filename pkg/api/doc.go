@@ -1,4 +1,4 @@
-// Package api is the client of the agents' HTTP interface; pkg/api/server answers it.
+// Package api is the client of the agents' HTTP interface; agent/server answers it.
 // Other programs can use this package: its exported names keep working.
 //
 // # Limits

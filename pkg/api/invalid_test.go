@@ -9,8 +9,8 @@ import (
 	"testing"
 	"unicode"
 
-	"are-we-alive/pkg/api/internal/wire"
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/wire"
 	"are-we-alive/test/support/testaid"
 )
 

@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"are-we-alive/pkg/api/internal/wire"
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/wire"
 	"are-we-alive/test/support/testaid"
 )
 

@@ -5,8 +5,8 @@ import (
 	"strconv"
 	"time"
 
-	"are-we-alive/pkg/api/internal/wire"
 	"are-we-alive/pkg/socket"
+	"are-we-alive/pkg/wire"
 )
 
 // shortestTick is the shortest wait that any kernel can report.

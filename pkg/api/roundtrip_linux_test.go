@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"are-we-alive/pkg/api/internal/wire"
 	"are-we-alive/pkg/socket"
+	"are-we-alive/pkg/wire"
 	"are-we-alive/test/support/testaid"
 )
 

@@ -13,9 +13,9 @@ import (
 	"time"
 
 	"are-we-alive/agent/probe"
+	"are-we-alive/agent/server"
 	"are-we-alive/agent/watch"
 	"are-we-alive/pkg/api"
-	"are-we-alive/pkg/api/server"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/diagnosis"
 	"are-we-alive/pkg/trust"

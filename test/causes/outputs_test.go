@@ -11,9 +11,9 @@ import (
 
 	"are-we-alive/agent/admin/doctor"
 	"are-we-alive/agent/events"
+	"are-we-alive/agent/server"
 	"are-we-alive/agent/web"
 	"are-we-alive/pkg/api"
-	"are-we-alive/pkg/api/server"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/diagnosis"
 	"are-we-alive/pkg/report"

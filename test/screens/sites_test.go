@@ -13,8 +13,8 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"are-we-alive/agent/events"
+	"are-we-alive/agent/server"
 	"are-we-alive/agent/web"
-	"are-we-alive/pkg/api/server"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/diagnosis"
 	"are-we-alive/pkg/report"

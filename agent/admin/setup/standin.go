@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"are-we-alive/pkg/api/server"
+	"are-we-alive/agent/server"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/trust"
 )

@@ -8,8 +8,8 @@ import (
 	"github.com/goccy/go-json"
 	"github.com/valyala/fasthttp"
 
-	"are-we-alive/pkg/api/internal/wire"
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/wire"
 )
 
 // request is a call that was let in. The methods that parse it set err, so check that before using their results.

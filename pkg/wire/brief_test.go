@@ -10,9 +10,9 @@ import (
 
 	"github.com/goccy/go-json"
 
-	"are-we-alive/pkg/api/internal/wire"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/report"
+	"are-we-alive/pkg/wire"
 	"are-we-alive/test/support/testaid"
 )
 

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strconv"
 
-	"are-we-alive/pkg/api/internal/wire"
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/wire"
 )
 
 // pageChanges is the most changes that are read from the database at once. The

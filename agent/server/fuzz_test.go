@@ -13,7 +13,7 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"are-we-alive/pkg/api/internal/wire"
+	"are-we-alive/pkg/wire"
 	"are-we-alive/test/support/testaid"
 )
 

@@ -12,8 +12,8 @@ import (
 
 	"github.com/valyala/fasthttp"
 
-	"are-we-alive/pkg/api/internal/wire"
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/wire"
 )
 
 // Page makes the content of one path of the web port. It is called concurrently. An *awa.Fault is sent to the client.

@@ -21,7 +21,7 @@ import (
 	"are-we-alive/agent/daemon"
 	"are-we-alive/agent/notify"
 	"are-we-alive/agent/notify/delivery"
-	"are-we-alive/pkg/api/server"
+	"are-we-alive/agent/server"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/trust"
 	"are-we-alive/test/support/testaid"

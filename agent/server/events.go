@@ -6,8 +6,8 @@ import (
 	"encoding/json"
 	"time"
 
-	"are-we-alive/pkg/api/internal/wire"
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/wire"
 )
 
 // maxEvents is how many events one answer holds.

@@ -6,8 +6,8 @@ import (
 	"math"
 	"time"
 
-	"are-we-alive/pkg/api/internal/wire"
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/wire"
 )
 
 // MeshSource has the paths between agents. Its results are shared and not modified.

@@ -1,8 +1,8 @@
 package server
 
 import (
-	"are-we-alive/pkg/api/internal/wire"
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/wire"
 )
 
 // checkInRoute returns the call with which an outbound-only agent reports. take is Config.CheckIn.

@@ -1,8 +1,8 @@
 package server
 
 import (
-	"are-we-alive/pkg/api/internal/wire"
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/wire"
 )
 
 // sharedRoute returns the call that exchanges the cluster's channels. exchange is Config.ExchangeChannels.

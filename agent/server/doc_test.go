@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"are-we-alive/pkg/api/internal/wire"
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/wire"
 	"are-we-alive/test/support/testaid"
 )
 
@@ -21,7 +21,7 @@ func TestDocument_http(t *testing.T) {
 		testaid.NoError(t, err)
 		return string(b)
 	}
-	document := read("../../../docs/reference/http-api.md")
+	document := read("../../docs/reference/http-api.md")
 	mustContain := func(want string) {
 		t.Helper()
 		if !strings.Contains(document, want) {
@@ -42,7 +42,7 @@ func TestDocument_http(t *testing.T) {
 	}
 	codes := regexp.MustCompile(`Code\s+(?:awa\.)?Code = "(\w+)"|(?m)^\tErr\w+ Code = "(\w+)"|^\tCode\w+ +awa\.Code = "(\w+)"`)
 	found := 0
-	for _, m := range codes.FindAllStringSubmatch(read("../../awa/errors.go")+read("../internal/wire/wire.go"), -1) {
+	for _, m := range codes.FindAllStringSubmatch(read("../../pkg/awa/errors.go")+read("../../pkg/wire/wire.go"), -1) {
 		code := awa.Code(strings.Join(m[1:], ""))
 		status := statusOf(awa.Faultf(code, "x"))
 		if status == 500 && code != wire.CodeInternal { // agents never send this code

@@ -5,8 +5,8 @@ import (
 	"errors"
 	"time"
 
-	"are-we-alive/pkg/api/internal/wire"
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/wire"
 )
 
 // Locator answers the calls with which awa-agent join finds hosts that work in both directions.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/valyala/fasthttp"
 
-	"are-we-alive/pkg/api/internal/wire"
+	"are-we-alive/pkg/wire"
 )
 
 // Limits for long answers, in bytes.

@@ -6,8 +6,8 @@ import (
 	"math"
 	"time"
 
-	"are-we-alive/pkg/api/internal/wire"
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/wire"
 )
 
 // outageBytes is the approximate size of an awa.Downtime, which a slow client keeps in memory.

@@ -15,8 +15,8 @@ import (
 	"time"
 
 	"are-we-alive/pkg/api"
-	"are-we-alive/pkg/api/internal/wire"
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/wire"
 	"are-we-alive/test/support/testaid"
 )
 
