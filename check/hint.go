@@ -8,6 +8,7 @@ import (
 
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/conf"
+	"are-we-alive/pkg/words"
 )
 
 // The words that are not host names when they stand alone, besides the names of the flags.
@@ -41,7 +42,7 @@ func hintFor(args []string) string {
 	}
 	for _, arg := range args {
 		switch {
-		case awa.ShellWord(arg) != arg: // a plugin line can't have quotes
+		case words.ShellWord(arg) != arg: // a plugin line can't have quotes
 			return ""
 		case arg == "--json":
 			add("-o")

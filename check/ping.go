@@ -11,8 +11,8 @@ import (
 	"syscall"
 	"time"
 
-	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/report"
+	"are-we-alive/pkg/words"
 )
 
 // pingMargin is the part of the timeout that is left for printing.
@@ -45,7 +45,7 @@ func (l pingLimit) String() string { return fmt.Sprintf("%f,%d%%", l.roundTrip, 
 func parsePingLimit(text string) (l pingLimit, err error) {
 	var loss float64
 	if _, err := fmt.Sscanf(text, "%f,%f%%\n", &l.roundTrip, &loss); err != nil {
-		return l, fmt.Errorf("%q is not a limit: give milliseconds and percent, such as %s", awa.Clip(text), defaultPingWarning)
+		return l, fmt.Errorf("%q is not a limit: give milliseconds and percent, such as %s", words.Clip(text), defaultPingWarning)
 	}
 	l.loss = int(loss)
 	return l, nil
@@ -54,7 +54,7 @@ func parsePingLimit(text string) (l pingLimit, err error) {
 func parsePingPackets(text string) (int, error) {
 	n, err := strconv.Atoi(text)
 	if err != nil || n < 1 || n > maxPingPackets {
-		return 0, fmt.Errorf("%q is not a number from 1 to %d", awa.Clip(text), maxPingPackets)
+		return 0, fmt.Errorf("%q is not a number from 1 to %d", words.Clip(text), maxPingPackets)
 	}
 	return n, nil
 }

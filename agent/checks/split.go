@@ -5,7 +5,7 @@ import (
 	"regexp"
 	"strings"
 
-	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/words"
 )
 
 // useShell is the remedy for a command that only a shell can run.
@@ -102,7 +102,7 @@ func cutWord(text string) (w word, rest string, err error) {
 			w.add(unescape(piece, quoted), piece)
 		case !quoted && substitution.MatchString(text):
 			piece = substitution.FindString(text)
-			w.add(piece, awa.ShellWord(piece))
+			w.add(piece, words.ShellWord(piece))
 		case isOneOf(c, "$`"):
 			w.add(piece, `\`+piece)
 		case quoted:

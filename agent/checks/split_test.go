@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/words"
 	"are-we-alive/test/support/testaid"
 )
 
@@ -127,7 +127,7 @@ func argumentsInSh(t *testing.T, dir string, commands []string) []string {
 	t.Helper()
 	script := `PATH=/nonexistent; p() { printf '%s\0' "$#" "$@"; }` + "\n"
 	for _, text := range commands {
-		script += "eval " + awa.ShellWord(text) + `; printf '\1'` + "\n"
+		script += "eval " + words.ShellWord(text) + `; printf '\1'` + "\n"
 	}
 	sh := exec.Command(shell)
 	sh.Dir = dir

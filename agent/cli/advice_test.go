@@ -9,11 +9,12 @@ import (
 
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/diagnosis"
+	"are-we-alive/pkg/words"
 	"are-we-alive/test/support/testaid"
 )
 
 // allAdvice returns the advice for every cause and health code, for one node and for several, with and without agents.
-func allAdvice() (all []awa.Advice) {
+func allAdvice() (all []words.Advice) {
 	db1 := awa.Node{Name: "db1", Host: "db1.example.org", Port: awa.DefaultPort, UID: "1"}
 	db2 := awa.Node{Name: "db2", Host: "2001:db8::2", Port: 7, UID: "2"}
 	planned := awa.Node{Name: "db3", Host: "192.0.2.3", Port: 22}
@@ -26,7 +27,7 @@ func allAdvice() (all []awa.Advice) {
 		}
 	}
 	for _, code := range awa.HealthCodes() {
-		all = append(all, awa.Advice{On: "db1", Do: code.Condition("db1").Do})
+		all = append(all, words.Advice{On: "db1", Do: code.Condition("db1").Do})
 	}
 	return all
 }

@@ -154,7 +154,7 @@ func addArguments(name string, entry checks.Entry) string {
 		args = append(append(args, "--"), entry.Args...)
 	}
 	for i := range args {
-		args[i] = awa.ShellWord(args[i])
+		args[i] = words.ShellWord(args[i])
 	}
 	return strings.Join(args, " ")
 }

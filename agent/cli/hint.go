@@ -13,6 +13,7 @@ import (
 	"are-we-alive/agent/admin/system"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/conf"
+	"are-we-alive/pkg/words"
 )
 
 // synonym maps the words of other programs to one command of ours, or to a verb for the agent's process.
@@ -316,18 +317,18 @@ func guess(word string, meanings []synonym) (synonym, bool) {
 // withArguments returns command with the rest of the typed line. If they don't fit together, or the rest may have a
 // secret, it returns the command that shows the help.
 func withArguments(command string, rest []string) string {
-	words := strings.Fields(command)[1:]
+	path := strings.Fields(command)[1:]
 	hasSecret := slices.ContainsFunc(rest, func(arg string) bool { return setup.IsToken(arg) || strings.Contains(arg, "://") })
 	// The parser lets these two pass without nodes, because --label can select them.
-	lacksNodes := len(rest) == 0 && slices.Contains([]string{"remove", "maintain"}, words[len(words)-1])
+	lacksNodes := len(rest) == 0 && slices.Contains([]string{"remove", "maintain"}, path[len(path)-1])
 	if command == "awa-agent node maintain" {
 		rest = withDuration(rest)
 	}
-	if hasSecret || lacksNodes || !isCommandLine(append(words, rest...)) {
+	if hasSecret || lacksNodes || !isCommandLine(append(path, rest...)) {
 		return command + " --help"
 	}
 	for _, arg := range rest {
-		command += " " + awa.ShellWord(arg)
+		command += " " + words.ShellWord(arg)
 	}
 	return command
 }

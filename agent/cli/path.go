@@ -149,7 +149,7 @@ func (c *pathAcceptCmd) selectPaths(st awa.ClusterStatus) (paths [][2]*awa.NodeS
 	for _, name := range c.Names {
 		n := nodes[awa.NameKey(name)]
 		if n == nil {
-			return nil, fmt.Errorf("%q is not on the node list: to see the names, run awa-agent node list%s", awa.Clip(name),
+			return nil, fmt.Errorf("%q is not on the node list: to see the names, run awa-agent node list%s", words.Clip(name),
 				suggestNames(c.Names, st.Nodes, func(n awa.NodeStatus) string { return n.Node.Name }))
 		}
 		if err := checkPathEnd(n); err != nil {

@@ -12,6 +12,7 @@ import (
 	"are-we-alive/agent/checks"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/conf"
+	"are-we-alive/pkg/words"
 )
 
 var webURL = regexp.MustCompile(`(?i)^https?://`)
@@ -98,7 +99,7 @@ func refuseAsProgram(name, url string, entry checks.Entry) error {
 	}
 	return usageError{fmt.Errorf("%s. Add the website as a node, so that several servers watch it:\n%s\n"+
 		"If it needs a login, headers or a proxy, check it from this server with curl:\n%s", notProgram,
-		conf.Pastable("awa-agent node add "+node+" "+awa.ShellWord(url)), curlCheckCommand(name, url, entry))}
+		conf.Pastable("awa-agent node add "+node+" "+words.ShellWord(url)), curlCheckCommand(name, url, entry))}
 }
 
 // curlCheckCommand returns the command that adds a local check of a URL, with the settings of entry.

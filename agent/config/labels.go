@@ -10,6 +10,7 @@ import (
 
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/conf"
+	"are-we-alive/pkg/words"
 )
 
 // labelsType describes the JSON types that addLabels accepts.
@@ -24,7 +25,7 @@ func (s *Settings) addLabels(value json.RawMessage) error {
 		for _, m := range conf.Members(value) {
 			var text string
 			if json.Unmarshal(m.Value, &text) != nil {
-				wrong = append(wrong, fmt.Errorf("must have a string for %q, not %s", awa.Clip(m.Key), shown(m.Value)))
+				wrong = append(wrong, fmt.Errorf("must have a string for %q, not %s", words.Clip(m.Key), shown(m.Value)))
 				continue
 			}
 			wrong = append(wrong, s.addLabel(m.Key, text))

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/words"
 )
 
 // maxUnwatched limits the mount points in a ping answer.
@@ -15,7 +16,7 @@ const maxUnwatched = 8
 func unwatched(e evidence, ignored []string) (points []string) {
 	for _, fs := range e.fileSystems {
 		if fs.isUnwatched() && !fs.matches(ignored) && len(points) < maxUnwatched {
-			points = append(points, awa.CleanText(awa.Clip(fs.points[0])))
+			points = append(points, awa.CleanText(words.Clip(fs.points[0])))
 		}
 	}
 	return points

@@ -8,6 +8,7 @@ import (
 
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/wire"
+	"are-we-alive/pkg/words"
 )
 
 // maxEvents is how many events one answer holds.
@@ -42,7 +43,7 @@ func (r *request) timeOf(name, s string) time.Time {
 	at, err := time.Parse(time.RFC3339, s)
 	if s != "" && err != nil {
 		r.err = badInput("%s=%s is not a time: use one such as 2026-11-25T18:00:00Z, or how long ago, such as 24h",
-			name, awa.Clip(s))
+			name, words.Clip(s))
 	}
 	return at
 }

@@ -8,6 +8,7 @@ import (
 
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/wire"
+	"are-we-alive/pkg/words"
 )
 
 // outageBytes is the approximate size of an awa.Downtime, which a slow client keeps in memory.
@@ -76,7 +77,7 @@ func (r *request) periods() awa.AvailabilityQuery {
 	for _, text := range r.QueryArgs().PeekMulti("since") {
 		since := r.timeOf("since", string(text))
 		if r.err == nil && (since.Unix() < 0 || !since.Before(q.Until)) {
-			r.err = badInput("since=%s must be after 1970 and before until", awa.Clip(string(text)))
+			r.err = badInput("since=%s must be after 1970 and before until", words.Clip(string(text)))
 		}
 		q.Since = append(q.Since, since)
 	}
@@ -84,7 +85,7 @@ func (r *request) periods() awa.AvailabilityQuery {
 	case len(q.Since) == 0 || len(q.Since) > awa.MaxAvailabilityPeriods:
 		r.err = badInput("give since from 1 to %d times, such as since=24h", awa.MaxAvailabilityPeriods)
 	case q.Until.After(time.Unix(0, math.MaxInt64)):
-		r.err = badInput("until=%s is too far ahead: check the year", awa.Clip(r.arg("until")))
+		r.err = badInput("until=%s is too far ahead: check the year", words.Clip(r.arg("until")))
 	}
 	return q
 }

@@ -10,6 +10,7 @@ import (
 
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/wire"
+	"are-we-alive/pkg/words"
 )
 
 // request is a call that was let in. The methods that parse it set err, so check that before using their results.
@@ -33,7 +34,7 @@ func (r *request) number(name, what string, least, most int64) int64 {
 	n, err := strconv.ParseInt(s, 10, 64)
 	valid := err == nil && s[0] != '+' && least <= n && n <= most
 	if r.QueryArgs().Has(name) && !valid {
-		r.err = badInput("%s=%s is not %s: use a whole number from %d to %d", name, awa.Clip(s), what, least, most)
+		r.err = badInput("%s=%s is not %s: use a whole number from %d to %d", name, words.Clip(s), what, least, most)
 	}
 	return n
 }

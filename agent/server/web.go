@@ -14,6 +14,7 @@ import (
 
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/wire"
+	"are-we-alive/pkg/words"
 )
 
 // Page makes the content of one path of the web port. It is called concurrently. An *awa.Fault is sent to the client.
@@ -58,7 +59,7 @@ func (s *Server) servePage(ctx *fasthttp.RequestCtx, pages map[string]Page) erro
 	args := ctx.QueryArgs()
 	switch {
 	case page == nil:
-		return awa.Faultf(wire.CodeNotFound, "there is no %s here: this port has %s", awa.Clip(string(ctx.Path())),
+		return awa.Faultf(wire.CodeNotFound, "there is no %s here: this port has %s", words.Clip(string(ctx.Path())),
 			strings.Join(slices.Sorted(maps.Keys(pages)), ", "))
 	case !ctx.IsGet() && !ctx.IsHead() && !ctx.IsOptions(): // the last is HAProxy's usual one
 		return wrongMethod(ctx, "GET, HEAD, OPTIONS")

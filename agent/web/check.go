@@ -64,7 +64,7 @@ func settingsOf(query []server.Param) (s report.Settings, err error) {
 		name := cmp.Or(shortNames[p.Name], p.Name)
 		if !s.Set(name, p.Value) {
 			return s, awa.Faultf(awa.ErrBadInput, "%q is not a parameter: use one of these check_awa flags: %s",
-				awa.Clip(p.Name), strings.Join(report.SettingNames(), ", "))
+				words.Clip(p.Name), strings.Join(report.SettingNames(), ", "))
 		}
 		if name == "exclude" {
 			patterns++

@@ -175,14 +175,14 @@ func (s *snapshot) nextSteps() (all []report.Explanation) {
 		all = append(all, report.Explanation{
 			Finding:  report.Finding{Headline: "Add another server"},
 			Sentence: "Install the package there and paste the join command.",
-			Steps:    []awa.Step{{Purpose: "Show the command", On: agent, Command: "awa-agent init --show-join"}},
+			Steps:    []words.Step{{Purpose: "Show the command", On: agent, Command: "awa-agent init --show-join"}},
 		})
 	}
 	if s.countNodes(hasChannel) == 0 {
 		all = append(all, report.Explanation{
 			Finding:  report.Finding{Headline: "No agent sends notifications yet"},
 			Sentence: "Unless your monitoring runs check_awa, add a chat, pager or mail server.",
-			Steps:    []awa.Step{{Purpose: "Add its URL", On: agent, Command: "awa-agent notify add URL --all"}},
+			Steps:    []words.Step{{Purpose: "Add its URL", On: agent, Command: "awa-agent notify add URL --all"}},
 		})
 	}
 	return all

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"are-we-alive/pkg/words"
 )
 
 // The entries of Node.Configured: the node fields that an agent's configuration can set.
@@ -76,7 +78,7 @@ func checkConfigured(all []string) error {
 		key, isLabel := strings.CutPrefix(what, configuredLabel)
 		isValidLabel := isLabel && CheckName(key) == nil
 		if what != configuredEphemeral && !isValidLabel {
-			return fmt.Errorf("configured must name ephemeral or labels.KEY, and not %q", Clip(what))
+			return fmt.Errorf("configured must name ephemeral or labels.KEY, and not %q", words.Clip(what))
 		}
 	}
 	if len(all) > MaxLabels+1 {

@@ -5,6 +5,8 @@ import (
 	"encoding/binary"
 	"encoding/hex"
 	"fmt"
+
+	"are-we-alive/pkg/words"
 )
 
 // Digest is a hash of all changes of a list up to a state. Two lists of one cluster are equal if their states and
@@ -55,7 +57,7 @@ func ParseDigest(s string) (d Digest, err error) {
 	if b, err := hex.DecodeString(s); err == nil && len(b) == len(d) {
 		return Digest(b), nil
 	}
-	return d, fmt.Errorf("%q is not a digest: it has 32 hex digits", Clip(s))
+	return d, fmt.Errorf("%q is not a digest: it has 32 hex digits", words.Clip(s))
 }
 
 // MarshalText implements encoding.TextMarshaler with String.

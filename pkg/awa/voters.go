@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"are-we-alive/pkg/words"
 )
 
 // VoterSet is a committed Raft configuration. Use Mark to find the newer of two sets.
@@ -93,7 +95,7 @@ func ParseVoterMark(s string) (VoterMark, error) {
 	since, sinceErr := strconv.ParseUint(decimal, 10, 64)
 	sum, sumErr := strconv.ParseUint(hex, 16, 32)
 	if sinceErr != nil || sumErr != nil {
-		return VoterMark{}, fmt.Errorf("%q does not identify a set of voters: it looks like 12.5f3a0c21", Clip(s))
+		return VoterMark{}, fmt.Errorf("%q does not identify a set of voters: it looks like 12.5f3a0c21", words.Clip(s))
 	}
 	return VoterMark{since, uint32(sum)}, nil
 }

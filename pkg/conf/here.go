@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/words"
 )
 
 // The files of an agent that awa-agent init --here has set up, relative to the directory of its configuration. Relative
@@ -63,7 +64,7 @@ func Program(name string) string {
 	if dir == "" || isInPath || !exists(dir+name) {
 		return name
 	}
-	return awa.ShellWord(dir + name)
+	return words.ShellWord(dir + name)
 }
 
 // Pastable returns a command line with Program in place of a leading awa-agent or check_awa.

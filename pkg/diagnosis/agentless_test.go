@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/words"
 	"are-we-alive/test/support/testaid"
 )
 
@@ -147,9 +148,9 @@ func TestAdvice_offersPingForTheDefaultPort(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			advice := Finding{Cause: c.cause, Verdict: awa.Offline, Nodes: c.nodes, Observer: "web1"}.Advice()
-			var want []awa.Step
+			var want []words.Step
 			if c.want != "" {
-				want = []awa.Step{{Purpose: "Only if it has no SSH", On: "web1", Command: c.want, Edits: true}}
+				want = []words.Step{{Purpose: "Only if it has no SSH", On: "web1", Command: c.want, Edits: true}}
 			}
 			if got := advice.Steps(); !slices.Equal(got, want) {
 				t.Errorf("%q has the steps %v, want %v", advice, got, want)

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/words"
 )
 
 // CertainSkew returns a lower bound on how far a node's clock is from the observer's clock, and whether that is known.
@@ -48,7 +49,7 @@ func (v *view) ofClocks() (all []Finding) {
 	for _, n := range clocks.Differing {
 		f := v.newWarning(n.Node, ClockDiffers)
 		f.Code = awa.ClockSkew
-		f.Detail = awa.Ago(n.Skew.Abs())
+		f.Detail = words.Ago(n.Skew.Abs())
 		all = append(all, f)
 	}
 	own := slices.IndexFunc(v.Nodes, func(n awa.NodeStatus) bool { return n.Node.Name == v.Agent })

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/words"
 )
 
 // Downtime is when the subjects of an unexpected reboot were down. It is zero if that is unknown for any of them.
@@ -75,9 +76,9 @@ func (f Finding) downtime() string {
 	case f.Down.Longest == 0, first != last:
 		return text
 	case len(f.Nodes) > 1:
-		return text + ", back within " + awa.Ago(f.Down.Longest)
+		return text + ", back within " + words.Ago(f.Down.Longest)
 	}
-	return text + ", back after " + awa.Ago(f.Down.Longest)
+	return text + ", back after " + words.Ago(f.Down.Longest)
 }
 
 // PastCrashes returns a finding for each unexpected reboot that a status still has, but that is no longer a warning.

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/words"
 )
 
 // fromBackground returns how many nodes have their status from the background checks because the check had no time for
@@ -26,5 +26,5 @@ func (r Result) backgroundText() string {
 	if nodes == 0 {
 		return ""
 	}
-	return fmt.Sprintf("%d from background checks up to %s ago", nodes, awa.Ago(max(oldest, time.Second)))
+	return fmt.Sprintf("%d from background checks up to %s ago", nodes, words.Ago(max(oldest, time.Second)))
 }

@@ -98,7 +98,7 @@ func (t *table) history(r Result, g Glance) {
 	}
 	t.grid([]string{"Outage", "Lasted", "Type", "Cause"}, each(h.Outages, r.outageRow))
 	if h.Earlier > 0 {
-		all := awa.Advice{On: r.queriedAgent(), Do: "list all with `" + EventsCommand(nodeName(h.Name)) + "`"}
+		all := words.Advice{On: r.queriedAgent(), Do: "list all with `" + EventsCommand(nodeName(h.Name)) + "`"}
 		t.addSentence("", words.More(h.Earlier)+". "+t.adviceText(r, all))
 	}
 }

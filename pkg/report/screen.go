@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/words"
 )
 
@@ -64,7 +63,7 @@ func (t *table) hint(nodes, rows int, hidden []string) string {
 	case isFolded:
 		return "-v lists all " + words.Count(nodes, "node")
 	case len(hidden) > 0 && !t.continuesRows():
-		return "not shown: " + awa.Series(hidden, "and") + t.howToSeeAll()
+		return "not shown: " + words.Series(hidden, "and") + t.howToSeeAll()
 	}
 	return ""
 }

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/words"
 )
 
 // The codes of a Failure. It can also have awa.ErrNoAgent (the peer's certificate is not one of ours),
@@ -133,7 +134,7 @@ func (k *Keyring) ClientError(err error) error {
 			"or correct the address", keyOfCert(cert), strings.Join(ids, ", "))
 	}
 	return failure(awa.ErrNoAgent, err, "what answers there in TLS is not an agent, its certificate names the issuer "+
-		"%q: correct the address", awa.Clip(cert.Issuer.CommonName))
+		"%q: correct the address", words.Clip(cert.Issuer.CommonName))
 }
 
 // noCertificateText is the text of a crypto/tls error that has no type. A test pins its text.
@@ -173,7 +174,7 @@ func (k *Keyring) ServerError(err error) error {
 			"sides, or stop its calls", keyOfCert(cert), strings.Join(ids, ", "))
 	}
 	return failure(awa.ErrNoAgent, err, "a client's certificate is not from this cluster, it names the issuer %q: "+
-		"make one with awa-agent key cert, or find out what calls this port", awa.Clip(cert.Issuer.CommonName))
+		"make one with awa-agent key cert, or find out what calls this port", words.Clip(cert.Issuer.CommonName))
 }
 
 // refusedCert returns the peer's certificate if err is this side's refusal of it, and otherwise nil.

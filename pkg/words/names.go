@@ -6,8 +6,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-
-	"are-we-alive/pkg/awa"
 )
 
 // Names lists node names in natural order, in about room bytes: "n1-n9, n12 and 7 more". Three or more consecutively
@@ -55,7 +53,7 @@ func nextName(name string) string {
 // CompareNames compares names as a person sorts them: web2 before web10, without regard
 // to case.
 func CompareNames(a, b string) int {
-	restA, restB := awa.NameKey(a), awa.NameKey(b)
+	restA, restB := strings.ToLower(a), strings.ToLower(b)
 	for restA != "" && restB != "" {
 		digitsA, digitsB := leadingDigits(restA), leadingDigits(restB)
 		if digitsA == 0 || digitsB == 0 {

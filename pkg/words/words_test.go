@@ -53,3 +53,15 @@ func TestShorten(t *testing.T) {
 		}
 	}
 }
+
+func TestClip(t *testing.T) {
+	for input, want := range map[string]string{
+		strings.Repeat("x", 80):       strings.Repeat("x", 80),
+		strings.Repeat("x", 81):       strings.Repeat("x", 80) + "…",
+		strings.Repeat("x", 79) + "ä": strings.Repeat("x", 79) + "…",
+	} {
+		if got := words.Clip(input); got != want {
+			t.Errorf("%q became %q", input, got)
+		}
+	}
+}

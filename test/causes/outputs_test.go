@@ -18,6 +18,7 @@ import (
 	"are-we-alive/pkg/diagnosis"
 	"are-we-alive/pkg/report"
 	"are-we-alive/pkg/trust"
+	"are-we-alive/pkg/words"
 	"are-we-alive/test/support/testaid"
 )
 
@@ -68,7 +69,7 @@ type jsonFinding struct {
 	Cause    diagnosis.Cause `json:"cause"`
 	Headline string          `json:"headline"`
 	Why      string          `json:"why,omitempty"`
-	Advice   awa.Advice      `json:"advice,omitzero"`
+	Advice   words.Advice    `json:"advice,omitzero"`
 }
 
 // jsonFinding returns the finding with a cause, or the zero finding.

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/words"
 	"are-we-alive/test/support/program"
 	"are-we-alive/test/support/rig"
 	"are-we-alive/test/support/testaid"
@@ -22,7 +22,7 @@ func TestTables_fitATerminal(t *testing.T) {
 	a.MustRun("node maintain printer --for 1h --reason " + reason)
 	for _, command := range []string{"events", "node list"} {
 		a.AwaitOutput("awa-agent "+command, `printer.{30,}`+reason) // one line in a pipe
-		line := "stty cols 70; " + awa.ShellWord(program.Path("awa-agent")) + " " + command
+		line := "stty cols 70; " + words.ShellWord(program.Path("awa-agent")) + " " + command
 		inTerminal := exec.CommandContext(t.Context(), script, "-qec", line, os.DevNull)
 		inTerminal.Env = program.Environment("AWA_AGENT="+a.Addr(), "AWA_KEY_FILE="+a.Key)
 		rig.WantText(t, rig.OutputOf(t, inTerminal), reason, `![^\r\n]{71}`)

@@ -10,7 +10,7 @@ import (
 	"are-we-alive/agent/admin/system"
 	"are-we-alive/agent/notify/delivery"
 	"are-we-alive/pkg/api"
-	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/words"
 )
 
 // environmentFile has the service's variables; see awa-agent.service.
@@ -52,11 +52,11 @@ func (s Server) findLack(ctx context.Context, url delivery.URL, sent Sent, fromS
 		lack.Text += ", whose user " + s.User + " can't read " + certificates + " (" + delivery.CertFileVariable + ")"
 		lack.Remedy = "Copy that file to where all users can read it, set the variable to the copy, and try again"
 	case slices.ContainsFunc(names, func(name string) bool { return sent.Environment[name] != "" }):
-		lack.Text += ", which has another value of " + awa.Series(names, "or")
+		lack.Text += ", which has another value of " + words.Series(names, "or")
 		lack.Remedy = "Correct the agent's variables, which the service reads from " + environmentFile + ", and restart it"
 		lack.Commands = s.restartCommands()
 	case len(names) > 0:
-		lack.Text += ", which lacks this shell's " + awa.Series(names, "and")
+		lack.Text += ", which lacks this shell's " + words.Series(names, "and")
 		lack.Remedy, lack.Commands = s.passVariables(names)
 	default:
 		lack.Remedy = "If you have added a CA or changed the agent's variables, restart it. Otherwise check its proxy, " +
@@ -78,7 +78,7 @@ func (s Server) passVariables(names []string) (remedy string, commands []string)
 		kinds = append(kinds, "certificates")
 		patterns = append(patterns, "-e ^SSL_CERT_")
 	}
-	what := awa.Series(kinds, "and")
+	what := words.Series(kinds, "and")
 	if !s.IsService {
 		return "Restart the agent with this shell's " + what + ", and try again", s.restartCommands()
 	}

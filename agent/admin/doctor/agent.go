@@ -16,6 +16,7 @@ import (
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/conf"
 	"are-we-alive/pkg/trust"
+	"are-we-alive/pkg/words"
 )
 
 // local is the local agent's answer to a ping.
@@ -238,7 +239,7 @@ func (e *exam) start(commands ...string) []string {
 	case e.Here:
 		return append(commands, system.HereCommand(system.Restart))
 	case e.ConfigFile != "":
-		return append(commands, "awa-agent run --config "+awa.ShellWord(e.ConfigFile))
+		return append(commands, "awa-agent run --config "+words.ShellWord(e.ConfigFile))
 	}
 	return append(commands, "awa-agent run")
 }

@@ -8,6 +8,7 @@ import (
 
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/conf"
+	"are-we-alive/pkg/words"
 )
 
 // pingPermission reports an agent that may not send pings. That is a fault only if it has ping nodes to watch.
@@ -41,7 +42,7 @@ func pingPermission(_ context.Context, e *exam) []Finding {
 func watchByPort(nodes []awa.Node) string {
 	var all []string
 	for _, n := range nodes {
-		all = append(all, awa.ShellWord(n.Name))
+		all = append(all, words.ShellWord(n.Name))
 	}
 	return fmt.Sprintf(`for n in %s; do %s node set "$n" --tcp --port 22; done`, strings.Join(all, " "),
 		conf.Program("awa-agent"))

@@ -177,7 +177,7 @@ func (e *exam) passOn(c awa.Condition) []Finding {
 	f := all[len(all)-1] // health codes come last
 	text := fmt.Sprintf("%s (%s): %s", f.Headline(), c.Code, f.Why())
 	if c.Code == awa.NotReloaded && e.OutboundOnly && !e.ownNode().IsOutboundOnly() { // the file has no mistake
-		return Fault(text, remedyOf(awa.Advice{Do: c.Do}))
+		return Fault(text, remedyOf(words.Advice{Do: c.Do}))
 	}
 	if c.Code == awa.NotReloaded { // its advice is to run doctor
 		return e.refusedReload(text)

@@ -20,6 +20,7 @@ import (
 	"are-we-alive/agent/list/store"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/trust"
+	"are-we-alive/pkg/words"
 )
 
 // readKey is the verb of systemctl after which the agent uses its key file, whether it was running or not.
@@ -32,7 +33,7 @@ func (e *exam) inspectKey(ctx context.Context) []Finding {
 	if e.KeyFile == "" {
 		return e.noKey()
 	}
-	file := awa.ShellWord(e.KeyFile)
+	file := words.ShellWord(e.KeyFile)
 	name := e.User.Name
 	info, err := os.Stat(e.KeyFile)
 	switch {
@@ -59,10 +60,10 @@ func (e *exam) inspectKey(ctx context.Context) []Finding {
 		text := fmt.Sprintf("%s, the agent's user, can't read the key file %s (mode %04o, owner %s)", name, e.KeyFile,
 			mode, ownerOf(info))
 		if system.OwnerOf(e.KeyFile) != 0 && !e.isInOwnDir(e.KeyFile) { // a person's, or in a closed home
-			install := "install -b -o " + awa.ShellWord(name) + " -m 600 " + file + " " + awa.ClusterKeyFile
+			install := "install -b -o " + words.ShellWord(name) + " -m 600 " + file + " " + awa.ClusterKeyFile
 			return e.then("restart", Fault(text, "Give the agent a copy", install, e.Set("key_file", awa.ClusterKeyFile)))
 		}
-		return e.then(readKey, Fault(text, "Give it to "+name, "chown "+awa.ShellWord(name)+" "+file+" && chmod 600 "+file))
+		return e.then(readKey, Fault(text, "Give it to "+name, "chown "+words.ShellWord(name)+" "+file+" && chmod 600 "+file))
 	}
 	keys, err := trust.ReadFile(e.KeyFile, true)
 	switch {
@@ -122,7 +123,7 @@ func configFile(ctx context.Context, e *exam) []Finding {
 		return nil
 	}
 	text := e.User.Name + ", the agent's user, can't read the configuration " + e.ConfigFile
-	file := awa.ShellWord(e.ConfigFile)
+	file := words.ShellWord(e.ConfigFile)
 	content, _ := os.ReadFile(e.ConfigFile) // a comment or a misspelled key can have a URL too
 	hasURLs := e.Settings["notify"] != nil || e.Settings["notify_url"] != nil || e.Settings["heartbeat_url"] != nil ||
 		strings.Contains(string(content), "://")
@@ -152,7 +153,7 @@ func (e *exam) noKey() []Finding {
 // copyKey returns a fault whose remedy is to copy the cluster key, or to create it for a new cluster. commands come
 // first in the remedy.
 func (e *exam) copyKey(text string, commands ...string) []Finding {
-	path := awa.ShellWord(cmp.Or(e.KeyFile, awa.ClusterKeyFile))
+	path := words.ShellWord(cmp.Or(e.KeyFile, awa.ClusterKeyFile))
 	all := e.agents()
 	i := slices.IndexFunc(all, func(a answer) bool { return !a.own && a.node.Name != e.Name })
 	switch {
@@ -202,7 +203,7 @@ func (e *exam) inspectDisk() []Finding {
 		return Fault("The disk of "+e.DataDir+" can't be read: "+err.Error(), "Check its disk", "dmesg | tail -n 20")
 	}
 	free := uint64(max(0, stat.Bavail)) * uint64(stat.Bsize)
-	mount := awa.ShellWord(mountOf(dir))
+	mount := words.ShellWord(mountOf(dir))
 	switch {
 	case errors.Is(syscall.Access(dir, 2), syscall.EROFS):
 		return Fault("The disk of "+e.DataDir+" is read-only", "If dmesg shows no error of this disk, allow writing again",
@@ -226,7 +227,7 @@ func (e *exam) inspectDisk() []Finding {
 			return e.then("restart", Fault(text, otherDataDir+", and move awa.db there", e.Edit("data_dir")))
 		}
 		return e.then("restart", Fault(text, "Give the agent's user all of its files",
-			"chown -R "+awa.ShellWord(e.User.Name)+": "+awa.ShellWord(e.DataDir)))
+			"chown -R "+words.ShellWord(e.User.Name)+": "+words.ShellWord(e.DataDir)))
 	}
 	return Fine(e.DataDir + " has " + size(free) + " of free space")
 }
@@ -239,7 +240,7 @@ func unreachableXFS(ctx context.Context, e *exam) (found []Finding) {
 				", so the agent can miss its failure"
 			found = append(found, Warning(text,
 				"Let that user enter the directories above it, or add it to ignore_mounts. This shows their permissions",
-				"namei -l "+awa.ShellWord(point))...)
+				"namei -l "+words.ShellWord(point))...)
 		}
 	}
 	return found

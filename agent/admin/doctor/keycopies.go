@@ -10,6 +10,7 @@ import (
 	"are-we-alive/agent/daemon"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/trust"
+	"are-we-alive/pkg/words"
 )
 
 // keyCopies checks that this server's copies of the check key match the cluster key.
@@ -50,11 +51,11 @@ func staleCopies(dir string, keys []trust.Key, formerIDs []string) (found []Find
 // rewriteCommand returns the command that puts the current keys into a copy. uid is "" unless it is a user's own copy.
 func rewriteCommand(path, uid string) string {
 	if uid == "" {
-		return "awa-agent key new-check >" + awa.ShellWord(path) // keeps the owner and the mode
+		return "awa-agent key new-check >" + words.ShellWord(path) // keeps the owner and the mode
 	}
 	account, err := user.LookupId(uid)
 	if err != nil { // the user was deleted
-		return "rm " + awa.ShellWord(path)
+		return "rm " + words.ShellWord(path)
 	}
-	return "awa-agent key new-check --for " + awa.ShellWord(account.Username)
+	return "awa-agent key new-check --for " + words.ShellWord(account.Username)
 }

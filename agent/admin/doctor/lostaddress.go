@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"are-we-alive/agent/daemon"
-	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/words"
 )
 
 // lostAddress returns the listed address that this server has lost, or nil if it has none or my_host replaces it already.
@@ -31,7 +31,7 @@ func ownAddress(_ context.Context, e *exam) []Finding {
 		return Fault(text, "To move its node there, "+joinAgain)
 	case lost.IsFollowed:
 		return Fault(text, "If its node doesn't move there within a minute, join again",
-			"awa-agent join "+awa.ShellWord(others[0].Addr()))
+			"awa-agent join "+words.ShellWord(others[0].Addr()))
 	case others == nil:
 		remedy := "If all servers have new addresses, you must later " + joinAgain + ". First register this one"
 		return e.then("restart", Fault(text, remedy, e.Set("my_host", lost.Present)))

@@ -11,6 +11,7 @@ import (
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/conf"
 	"are-we-alive/pkg/trust"
+	"are-we-alive/pkg/words"
 )
 
 // isMonitoringHost reports whether this server is set up only to ask the agents of other servers.
@@ -72,7 +73,7 @@ func askNamedAgents(ctx context.Context, named conf.Client, keys []trust.Key) []
 			found[i] = Fine("The agent at " + addr + " answers")
 			if _, err := client.Nodes(ctx, addr); err != nil {
 				found[i] = Fault("The agent at "+addr+" can't be asked: "+err.Error(), "See what to do",
-					"check_awa -H "+awa.ShellWord(addr))
+					"check_awa -H "+words.ShellWord(addr))
 			}
 		})
 	}

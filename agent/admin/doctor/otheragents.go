@@ -13,6 +13,7 @@ import (
 
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/diagnosis"
+	"are-we-alive/pkg/words"
 )
 
 // others reports that all agents answer, or prints the diagnosis of those that don't.
@@ -140,7 +141,7 @@ func (e *exam) explain(f diagnosis.Finding) []Finding {
 		return Fault(text, remedy+". This shows what it waits for", on(f.Nodes, "journalctl -u awa-agent -n 20"))
 	case diagnosis.OtherCluster:
 		return Fault(text, remedy+". First compare the node lists", "awa-agent node list",
-			"awa-agent node list --agent "+awa.ShellWord(first.Addr()))
+			"awa-agent node list --agent "+words.ShellWord(first.Addr()))
 	}
 	return Fault(text, remedy, commandsOf(f)...)
 }
@@ -229,7 +230,7 @@ func (e *exam) explainKey(f diagnosis.Finding) []Finding {
 	case f.Cause == diagnosis.KeysDiffer:
 		remedy += ". If the key of " + f.Name() + " is the right one, fetch it"
 	}
-	path := awa.ShellWord(cmp.Or(e.KeyFile, awa.ClusterKeyFile))
+	path := words.ShellWord(cmp.Or(e.KeyFile, awa.ClusterKeyFile))
 	fetch := "scp " + sshHost(f.Nodes[0].Host) + ":" + path + " " + path
 	if !e.unit().ours {
 		return Fault(text, remedy+" (without the service, send the agent SIGHUP)", fetch)
@@ -240,7 +241,7 @@ func (e *exam) explainKey(f diagnosis.Finding) []Finding {
 // sendKey returns the commands that copy this server's key to the nodes of a finding, and have their agents read it.
 func (e *exam) sendKey(f diagnosis.Finding) (commands []string) {
 	for _, n := range f.Nodes[:min(len(f.Nodes), maxCommands)] {
-		commands = append(commands, "scp "+awa.ShellWord(e.KeyFile)+" "+sshHost(n.Host)+":"+awa.ClusterKeyFile)
+		commands = append(commands, "scp "+words.ShellWord(e.KeyFile)+" "+sshHost(n.Host)+":"+awa.ClusterKeyFile)
 	}
 	return append(commands, commandsOf(f)...)
 }

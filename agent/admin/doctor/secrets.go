@@ -11,6 +11,7 @@ import (
 	"are-we-alive/agent/daemon"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/conf"
+	"are-we-alive/pkg/words"
 )
 
 // publishAddr is the command that writes the agent's address where all users can read it.
@@ -23,7 +24,7 @@ func OpenSecrets(path string, c daemon.Config) string {
 	if !hasURLs || !allCanRead(path) {
 		return ""
 	}
-	file := awa.ShellWord(path)
+	file := words.ShellWord(path)
 	if conf.IsHere(path) {
 		return "chmod 600 " + file
 	}

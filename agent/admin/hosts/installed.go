@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/words"
 )
 
 // The comments that identify the list of a file, valid in both languages. packaging/hosts/awa-hosts ignores the
@@ -60,7 +61,7 @@ func ReadInstalled(text string) (Installed, error) {
 			in.silences[name] = ended
 		}
 		if err != nil {
-			return Installed{}, fmt.Errorf("the line %q is damaged", awa.Clip(strings.TrimSpace(line)))
+			return Installed{}, fmt.Errorf("the line %q is damaged", words.Clip(strings.TrimSpace(line)))
 		}
 	}
 	in.history, err = awa.ParseHistory(history)

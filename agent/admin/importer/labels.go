@@ -63,7 +63,7 @@ func (k keptLabels) notes(reason string) []string {
 	case 1:
 		noun = "label"
 	}
-	return []string{fmt.Sprintf("not changing the %s %s of %s, because %s", noun, awa.Series(keys, "and"),
+	return []string{fmt.Sprintf("not changing the %s %s of %s, because %s", noun, words.Series(keys, "and"),
 		words.SomeNodes(k.nodes), reason)}
 }
 

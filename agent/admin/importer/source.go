@@ -260,7 +260,7 @@ func (f *sourceFinder) ambiguous(k *knownSource) error {
 	}
 	return fmt.Errorf("can't tell whether this list is the source %q, which came from %s, so nothing was changed.%s "+
 		"If it is the same list, add --source %s. Otherwise give it its own name: --source %s",
-		k.name, origin, lacks, awa.ShellWord(k.name), awa.ShellWord(f.freeName()))
+		k.name, origin, lacks, words.ShellWord(k.name), words.ShellWord(f.freeName()))
 }
 
 // notes returns what the preview says about the choice of source.
@@ -279,4 +279,4 @@ func (f *sourceFinder) notes(source importSource) (notes []string) {
 }
 
 // sourceName returns a name as nodes store it.
-func sourceName(name string) string { return awa.Clip(strings.ToValidUTF8(name, "\ufffd")) }
+func sourceName(name string) string { return words.Clip(strings.ToValidUTF8(name, "\ufffd")) }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/words"
 )
 
 // maxAnsibleSteps limits the work on one inventory, because ranges, parent groups and YAML aliases multiply. It allows
@@ -69,7 +70,7 @@ func (a *ansible) addPattern(pattern string, line int, group *ansibleGroup, vars
 			h.vars.set("ansible_port", ansibleValue{text: port})
 		case h.vars["ansible_port"].text != port:
 			a.ignore(line, "port %s of %s in line %d: Ansible reads it only from the host's first line",
-				awa.Clip(port), awa.Clip(name), line)
+				words.Clip(port), words.Clip(name), line)
 		}
 		// If a group has the host's name, Ansible gives the variables to that group.
 		if namesake := a.groups[name]; namesake != nil && namesake.defined {

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/words"
 )
 
 // ansibleServer is a host with its variables applied.
@@ -35,7 +35,7 @@ func (a *ansible) server(h *ansibleHost) (ansibleServer, bool) {
 	vars.update(h.vars)
 	slices.Sort(s.Groups)
 
-	name := awa.Clip(s.Name)
+	name := words.Clip(s.Name)
 	connection := vars["ansible_connection"]
 	plugin := connection.text[strings.LastIndexByte(connection.text, '.')+1:] // without its collection
 	hostVar, host := vars.first(connectionVars(plugin, "host"))

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strconv"
 
-	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/words"
 )
 
 type ansibleGroup struct {
@@ -40,7 +40,7 @@ func (a *ansible) addChild(parent *ansibleGroup, name string, line int) {
 }
 
 func (a *ansible) stopAtCycle(name string, line int) {
-	a.stop(line, "the group %q is its own child, directly or through other groups: remove it here", awa.Clip(name))
+	a.stop(line, "the group %q is its own child, directly or through other groups: remove it here", words.Clip(name))
 }
 
 // rankGroups sets the depth of every group. It stops the import if the groups form a cycle.

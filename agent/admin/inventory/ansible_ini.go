@@ -10,7 +10,7 @@ import (
 	"strconv"
 	"strings"
 
-	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/words"
 )
 
 var (
@@ -92,7 +92,7 @@ func (l *List) readINI(text string) {
 	// Ansible refuses an undefined group, unless another file defines it.
 	for _, g := range slices.SortedFunc(maps.Values(a.groups), compareGroupNames) {
 		if !g.defined {
-			a.ignore(g.line, "the group %q in line %d, which the file doesn't define", awa.Clip(g.name), g.line)
+			a.ignore(g.line, "the group %q in line %d, which the file doesn't define", words.Clip(g.name), g.line)
 		}
 	}
 	a.finish()

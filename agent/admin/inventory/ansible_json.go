@@ -7,9 +7,9 @@ import (
 	"regexp"
 	"strings"
 
-	"go.yaml.in/yaml/v3"
+	"are-we-alive/pkg/words"
 
-	"are-we-alive/pkg/awa"
+	"go.yaml.in/yaml/v3"
 )
 
 var (
@@ -78,7 +78,7 @@ func (a *ansible) readJSONGroup(e yamlEntry) {
 			}
 		default:
 			a.ignore(section.line, "%q in line %d, which is not hosts, vars or children",
-				awa.Clip(section.key), section.line)
+				words.Clip(section.key), section.line)
 		}
 	}
 }
@@ -108,7 +108,7 @@ func (a *ansible) readJSONHostVars(hosts *yaml.Node) {
 	for _, e := range a.entries(hosts, 0) {
 		h := a.hosts[e.key]
 		if h == nil {
-			a.ignore(e.line, "%s, which is in no group", awa.Clip(e.key))
+			a.ignore(e.line, "%s, which is in no group", words.Clip(e.key))
 			continue
 		}
 		h.vars.update(yamlVars(a.entries(e.value, 0)))

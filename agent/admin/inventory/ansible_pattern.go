@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/words"
 )
 
 // rangeLetters is the order of letters in a range.
@@ -38,7 +39,7 @@ func expandRanges(pattern string) ([]string, error) {
 		return nil, errors.New("the host name is " + flawTemplate + ": write the name itself")
 	}
 	if len(pattern) > 2*awa.MaxHost {
-		return nil, fmt.Errorf("%q is too long for a host name", awa.Clip(pattern))
+		return nil, fmt.Errorf("%q is too long for a host name", words.Clip(pattern))
 	}
 	var ranges []nameRange
 	total := int64(1)
@@ -78,7 +79,7 @@ type nameRange struct {
 func parseNameRange(text string) (nameRange, error) {
 	found := rangeBounds.FindStringSubmatch(text)
 	if found == nil {
-		return nameRange{}, fmt.Errorf("%q is not a range: write it like [01:20], [a:f] or [1:9:2]", awa.Clip(text))
+		return nameRange{}, fmt.Errorf("%q is not a range: write it like [01:20], [a:f] or [1:9:2]", words.Clip(text))
 	}
 	r := nameRange{letters: found[3] != ""}
 	r.stride, _ = strconv.ParseInt(cmp.Or(found[5], "1"), 10, 64) // the pattern allows only valid numbers
@@ -95,7 +96,7 @@ func parseNameRange(text string) (nameRange, error) {
 	}
 	switch {
 	case r.last < r.first:
-		return r, fmt.Errorf("the range %s ends before it starts", awa.Clip(text))
+		return r, fmt.Errorf("the range %s ends before it starts", words.Clip(text))
 	case (r.last-r.first)/r.stride >= awa.MaxNodes:
 		return r, fmt.Errorf(tooMany, awa.MaxNodes)
 	}

@@ -5,9 +5,9 @@ import (
 	"slices"
 	"strconv"
 
-	"go.yaml.in/yaml/v3"
+	"are-we-alive/pkg/words"
 
-	"are-we-alive/pkg/awa"
+	"go.yaml.in/yaml/v3"
 )
 
 // This file reads mappings and values from a tree of yaml.Node, which keeps line numbers and the order of keys. The
@@ -39,7 +39,7 @@ func (a *ansible) entries(mapping *yaml.Node, depth int) []yamlEntry {
 			continue
 		}
 		if line, repeated := lines[e.key]; repeated {
-			a.ignore(line, "%q in line %d, because line %d replaces it", awa.Clip(e.key), line, e.line)
+			a.ignore(line, "%q in line %d, because line %d replaces it", words.Clip(e.key), line, e.line)
 		}
 		lines[e.key] = e.line
 		own = append(own, e)

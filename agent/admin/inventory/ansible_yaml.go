@@ -9,9 +9,9 @@ import (
 	"strconv"
 	"strings"
 
-	"go.yaml.in/yaml/v3"
+	"are-we-alive/pkg/words"
 
-	"are-we-alive/pkg/awa"
+	"go.yaml.in/yaml/v3"
 )
 
 const (
@@ -97,7 +97,7 @@ func (y yamlInventory) readGroup(e yamlEntry, parents []string) {
 		return
 	}
 	if e.key == "" || !isMappingOrNull(e.value) {
-		y.ignore(e.line, "%q in line %d, which is not a group with hosts, vars or children", awa.Clip(e.key), e.line)
+		y.ignore(e.line, "%q in line %d, which is not a group with hosts, vars or children", words.Clip(e.key), e.line)
 		return
 	}
 	group := y.group(e.key, e.line)
@@ -120,7 +120,7 @@ func (y yamlInventory) readGroup(e yamlEntry, parents []string) {
 			}
 		default:
 			y.ignore(section.line, "%q in line %d, which is not hosts, vars or children: check its indentation",
-				awa.Clip(section.key), section.line)
+				words.Clip(section.key), section.line)
 		}
 	}
 }
@@ -144,13 +144,13 @@ func (y yamlInventory) readHost(e yamlEntry, group *ansibleGroup, path []string)
 	}
 	name, _, hasSpace := strings.Cut(e.key, " ") // the rest can contain a password
 	if hasSpace && isNullNode(e.value) && !isTemplate(e.key) {
-		y.list.problem(e.line, "put a colon after %q, and each host and variable on its own line", awa.Clip(name))
+		y.list.problem(e.line, "put a colon after %q, and each host and variable on its own line", words.Clip(name))
 		return
 	}
 	isEmpty := e.value.Value == "" && len(e.value.Content) == 0
 	valid := isEmpty || isMappingOrNull(e.value)
 	if !valid {
-		y.list.problem(e.line, "only variables may follow %q, such as ansible_host: ADDRESS", awa.Clip(name))
+		y.list.problem(e.line, "only variables may follow %q, such as ansible_host: ADDRESS", words.Clip(name))
 	}
 	for _, h := range y.addPattern(e.key, e.line, group, yamlVars(y.entries(e.value, 0))) {
 		h.invalid = h.invalid || !valid

@@ -69,10 +69,10 @@ func (l *List) hostsEntries(text string) (entries []hostsEntry) {
 		switch {
 		case isOnlyName && l.leavesOut(Server{Name: line, Line: at}):
 		case len(fields) < 2 || !isIP(fields[0]) || hasSecretURL(line):
-			l.problem(at, "%q is not an IP address followed by names", awa.Clip(line))
+			l.problem(at, "%q is not an IP address followed by names", words.Clip(line))
 		case isSystemName(fields[1]):
 		case isLocalOrBlocked(fields[0]):
-			local = append(local, awa.Clip(fields[1]))
+			local = append(local, words.Clip(fields[1]))
 		default:
 			entries = append(entries, hostsEntry{line: at, addr: fields[0], names: fields[1:]})
 		}
@@ -145,7 +145,7 @@ func (e hostsEntry) keys() []string {
 }
 
 func (e hostsEntry) String() string {
-	return fmt.Sprintf("%s in line %d", awa.Clip(e.names[0]), e.line)
+	return fmt.Sprintf("%s in line %d", words.Clip(e.names[0]), e.line)
 }
 
 // isSystemName reports whether operating systems put a name into every hosts file.

@@ -40,7 +40,7 @@ func (l *List) explainTable(rows []row) {
 	}
 	var titles []string
 	for _, title := range first.cells {
-		titles = append(titles, fmt.Sprintf("%q", awa.Clip(title)))
+		titles = append(titles, fmt.Sprintf("%q", words.Clip(title)))
 	}
 	why := fmt.Sprintf("the header has no known title for names or addresses: %s. Change it: %s",
 		words.First(titles, maxShownTitles), knownTitles)

@@ -24,6 +24,7 @@ import (
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/conf"
 	"are-we-alive/pkg/trust"
+	"are-we-alive/pkg/words"
 )
 
 // The ports from which InitHere chooses. They leave the default ports to a packaged agent, and are below the ports of
@@ -280,5 +281,5 @@ func describePath() string {
 	if err != nil || conf.Program("awa-agent") == "awa-agent" {
 		return ""
 	}
-	return "To call the programs by name: export PATH=" + awa.ShellWord(filepath.Dir(program)) + `:"$PATH"` + "\n"
+	return "To call the programs by name: export PATH=" + words.ShellWord(filepath.Dir(program)) + `:"$PATH"` + "\n"
 }

@@ -38,7 +38,7 @@ func (s *Server) bringUp(ctx context.Context, changed bool, addr, alternative, n
 	next = s.describePage() + next
 	if s.Start == nil {
 		if _, err := s.ping(ctx); err != nil {
-			flags := awa.ShellWord(s.ConfigFile)
+			flags := words.ShellWord(s.ConfigFile)
 			if s.TakeOver {
 				flags += " --take-over"
 			}

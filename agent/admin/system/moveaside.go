@@ -9,6 +9,7 @@ import (
 	"syscall"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/words"
 )
 
 // MoveAside returns the command that renames a file or directory by adding suffix, and a number if that name is taken.
@@ -18,7 +19,7 @@ func MoveAside(path, suffix string) string {
 	for n := 2; Exists(to); n++ {
 		to = path + suffix + strconv.Itoa(n)
 	}
-	return "mv " + awa.ShellWord(path) + " " + awa.ShellWord(to)
+	return "mv " + words.ShellWord(path) + " " + words.ShellWord(to)
 }
 
 // MoveDataAside is MoveAside for a data directory. It leaves an empty one if the agent's user may be unable to make it.
@@ -29,7 +30,7 @@ func MoveDataAside(dir, suffix string) string {
 	if dir == awa.DataDir || owner == OwnerOf(filepath.Dir(dir)) {
 		return MoveAside(dir, suffix)
 	}
-	return fmt.Sprintf("%s && install -d -o %d -m 700 %s", MoveAside(dir, suffix), owner, awa.ShellWord(dir))
+	return fmt.Sprintf("%s && install -d -o %d -m 700 %s", MoveAside(dir, suffix), owner, words.ShellWord(dir))
 }
 
 // OwnerOf returns the user id of a file's owner, or 0 (root) if it is unknown.

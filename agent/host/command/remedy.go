@@ -11,6 +11,7 @@ import (
 	"syscall"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/words"
 )
 
 const (
@@ -28,7 +29,7 @@ func NeedsCopy(cause, program string, uid int) *Fault {
 	if _, err := os.Lstat(to); err == nil || !IsProgram(program) {
 		return &Fault{Cause: cause, Remedy: useCopy}
 	}
-	install := "install -D -m 750 -g " + awa.ShellWord(groupOf(uid)) + " -t " + copyDir
+	install := "install -D -m 750 -g " + words.ShellWord(groupOf(uid)) + " -t " + copyDir
 	return &Fault{Cause: cause, Remedy: install, On: program, Copy: to}
 }
 

@@ -10,13 +10,14 @@ import (
 	"syscall"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/words"
 )
 
 // accessRemedy says how this user gets a database that it can write. A directory without one may be another service's.
 func accessRemedy(path string) string {
 	dir := filepath.Dir(path)
 	if _, err := os.Stat(path); dir == awa.DataDir || (err == nil && !IsSharedDir(dir, os.Geteuid())) {
-		return fmt.Sprintf("run chown -R %d %s", os.Geteuid(), awa.ShellWord(dir))
+		return fmt.Sprintf("run chown -R %d %s", os.Geteuid(), words.ShellWord(dir))
 	}
 	return fmt.Sprintf("give the agent a directory of its own as data_dir: mkdir -m 700 DIR && chown %d DIR", os.Geteuid())
 }

@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/words"
 )
 
 // This file reads single keys of a URL's query. A value that can't be used is ignored.
@@ -52,7 +52,7 @@ func (m message) choice(key string, valid []string, fallback string) string {
 			return value
 		}
 	}
-	m.drop(key, "use "+awa.Series(valid, "or"))
+	m.drop(key, "use "+words.Series(valid, "or"))
 	return fallback
 }
 

@@ -24,10 +24,10 @@ import (
 	"slices"
 	"strings"
 
+	"are-we-alive/pkg/words"
+
 	"github.com/nicholas-fedor/shoutrrr/pkg/format"
 	"github.com/nicholas-fedor/shoutrrr/pkg/types"
-
-	"are-we-alive/pkg/awa"
 )
 
 // config is a pointer to one of the library's Config types.
@@ -109,7 +109,7 @@ func mergeKeys(query url.Values, keys map[string]queryKey, ignored *ignoredParts
 		if !known {
 			valid := append(slices.Collect(maps.Keys(keys)), "title")
 			slices.Sort(valid)
-			ignored.addPair(name, query.Get(name), "use "+awa.Series(slices.Compact(valid), "or"))
+			ignored.addPair(name, query.Get(name), "use "+words.Series(slices.Compact(valid), "or"))
 			continue
 		}
 		values := slices.Concat(merged[key.name], query[name])

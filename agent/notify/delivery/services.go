@@ -113,7 +113,7 @@ func (u URL) unknownService() error {
 	all := append(slices.Collect(maps.Keys(services())), "smtp")
 	all = slices.DeleteFunc(all, func(name string) bool { return name == "hangouts" })
 	slices.Sort(all)
-	return fmt.Errorf("names the unknown service %q: use %s", awa.Clip(awa.CleanText(u.service())), awa.Series(all, "or"))
+	return fmt.Errorf("names the unknown service %q: use %s", words.Clip(awa.CleanText(u.service())), words.Series(all, "or"))
 }
 
 // requests reads the URL into m, and has the service build its requests.
@@ -161,7 +161,7 @@ func (m *message) readScheme() error {
 		m.url.Host, _, _ = strings.Cut(rest, "/")
 		m.url.Path = ""
 	default:
-		return fmt.Errorf("the scheme %s is not supported", awa.Clip(m.url.Scheme))
+		return fmt.Errorf("the scheme %s is not supported", words.Clip(m.url.Scheme))
 	}
 	return nil
 }

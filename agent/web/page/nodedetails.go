@@ -11,6 +11,7 @@ import (
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/diagnosis"
 	"are-we-alive/pkg/report"
+	"are-we-alive/pkg/words"
 )
 
 // nodeDetail is one line of the details of a node.
@@ -64,7 +65,7 @@ func (d NodeData) agentlessDetails(row report.Row) []nodeDetail {
 		for _, port := range ports {
 			numbers = append(numbers, port.String())
 		}
-		probe.Value = "TCP port " + awa.Series(numbers, "or")
+		probe.Value = "TCP port " + words.Series(numbers, "or")
 	}
 	if row.Probed != "" {
 		probe.Aside = "probed " + row.Probed
@@ -98,7 +99,7 @@ func (d NodeData) agentDetails(row report.Row) (all []nodeDetail) {
 	byOwnClock := func(seconds int64) moment { return moment{d.Now, time.Unix(seconds, 0).Add(-n.Skew)} }
 	if self.Booted != 0 {
 		booted := byOwnClock(self.Booted)
-		all = append(all, nodeDetail{Name: "Booted", Value: booted.Clock(), Aside: awa.Ago(d.Now.Sub(booted.at)) + " ago"})
+		all = append(all, nodeDetail{Name: "Booted", Value: booted.Clock(), Aside: words.Ago(d.Now.Sub(booted.at)) + " ago"})
 	}
 	agent := nodeDetail{Name: "Agent", Value: awa.CleanText(self.Version)}
 	if self.Started != 0 {

@@ -21,12 +21,12 @@ func Aside(more, silenced int) string {
 
 // silenceCard returns the card of a silence, with the problem that it covers.
 func (d NodeData) silenceCard(n awa.NodeStatus, s awa.Silence) card {
-	end := d.maintain(n.Node, "End this silence", "--only "+awa.ShellWord(diagnosis.ProblemName(s.Code))+" --off")
+	end := d.maintain(n.Node, "End this silence", "--only "+words.ShellWord(diagnosis.ProblemName(s.Code))+" --off")
 	c := card{
 		State:    Noted,
 		Headline: awa.CleanText(diagnosis.SilenceNote(s, moment{d.Now, s.Until}.Clock())),
 		Sentence: n.Node.Name + " doesn't report this problem now.",
-		Steps:    d.possible([]awa.Step{end}),
+		Steps:    d.possible([]words.Step{end}),
 	}
 	switch f := d.silencedFinding(s.Code); {
 	case f != nil:

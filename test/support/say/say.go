@@ -248,5 +248,5 @@ func (a Alarm) text(nodes string, wordsOf func(diagnosis.Finding) string) string
 		n.Name = "<b>"
 		f.Nodes = append(f.Nodes, n)
 	}
-	return strings.NewReplacer(awa.ShellWord(f.Names()), nodes, f.Names(), nodes).Replace(wordsOf(f))
+	return strings.NewReplacer(words.ShellWord(f.Names()), nodes, f.Names(), nodes).Replace(wordsOf(f))
 }

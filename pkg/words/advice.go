@@ -1,4 +1,4 @@
-package awa
+package words
 
 import (
 	"slices"
@@ -34,7 +34,7 @@ func (a Advice) Parts() (all []AdvicePart) {
 }
 
 // String returns the advice as whole sentences: "On db1, run systemctl start awa-agent".
-func (a Advice) String() string { return withoutMarks(a.sentences()) }
+func (a Advice) String() string { return WithoutMarks(a.sentences()) }
 
 // sentences adds the server, the capital letter and the period. No period follows a command, because it would be pasted
 // with it.
@@ -63,7 +63,8 @@ func startsWithWord(text string) bool {
 // HasCommand reports whether the advice has a command.
 func (a Advice) HasCommand() bool { return strings.Contains(a.Do, commandMark) }
 
-func withoutMarks(text string) string { return strings.ReplaceAll(text, commandMark, "") }
+// WithoutMarks returns a text like Advice.Do without the marks around its commands.
+func WithoutMarks(text string) string { return strings.ReplaceAll(text, commandMark, "") }
 
 // Step is one command, with its purpose and the servers on which to run it.
 type Step struct {
@@ -127,12 +128,4 @@ func (a Advice) IsOnlySteps() bool {
 		commands = append(commands, step.Command)
 	}
 	return a.Do == RunInOrder(commands...)
-}
-
-// ShellWord returns s as one word of a shell command. It adds quotes only if they are needed.
-func ShellWord(s string) string {
-	if s != "" && s[0] != '=' && madeOf(s, nameMarks+"=:/,+@%") { // zsh expands =ls to the path of ls
-		return s
-	}
-	return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'"
 }
