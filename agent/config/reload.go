@@ -9,7 +9,7 @@ import (
 	"slices"
 
 	"are-we-alive/agent/checks"
-	"are-we-alive/agent/notify"
+	notifyconfig "are-we-alive/agent/notify/config"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/conf"
 )
@@ -47,7 +47,7 @@ func (c *Config) keep(m Mistake, old *Config) {
 		}
 	case "notify": // a channel has no name, so the wrong entry can be any that is missing
 		for _, t := range old.Notify.Targets {
-			if !slices.ContainsFunc(c.Notify.Targets, func(o notify.Target) bool { return o.URL.ID() == t.URL.ID() }) {
+			if !slices.ContainsFunc(c.Notify.Targets, func(o notifyconfig.Target) bool { return o.URL.ID() == t.URL.ID() }) {
 				c.Notify.Targets = append(c.Notify.Targets, t)
 			}
 		}

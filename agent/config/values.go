@@ -74,7 +74,7 @@ func (c *Config) setJSON(f *kong.Flag, value json.RawMessage) error {
 func (c *Config) set(f *kong.Flag, text string) error {
 	switch entries := f.Target.Addr().Interface().(type) {
 	case *channels:
-		return entries.Config.UnmarshalText([]byte(text))
+		return entries.Setting.UnmarshalText([]byte(text))
 	case *checks.Config:
 		return entries.UnmarshalText([]byte(text))
 	}

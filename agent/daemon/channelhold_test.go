@@ -7,13 +7,14 @@ import (
 	"time"
 
 	"are-we-alive/agent/notify"
+	notifyconfig "are-we-alive/agent/notify/config"
 	"are-we-alive/test/support/testaid"
 )
 
 func TestChannelHold(t *testing.T) {
-	var urls notify.Config
+	var urls notifyconfig.Setting
 	testaid.NoError(t, urls.UnmarshalText([]byte(`["ntfy://a.example/old", "ntfy://a.example/new"]`)))
-	both := notify.IDs(urls.Targets)
+	both := notifyconfig.IDs(urls.Targets)
 	old := both[:1]
 	for name, test := range map[string]struct {
 		then func(*channelHold)
@@ -30,7 +31,9 @@ func TestChannelHold(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				var got []string
-				h := &channelHold{apply: func(s notify.Settings) { got = append(got, notify.IDs(s.Targets)[len(s.Targets)-1]) }}
+				h := &channelHold{apply: func(s notify.Settings) {
+					got = append(got, notifyconfig.IDs(s.Targets)[len(s.Targets)-1])
+				}}
 				h.configure(Config{Notify: urls.Targets[:1]})
 				h.Hold(both) // the old URL can't be held
 				h.configure(Config{Notify: urls.Targets})

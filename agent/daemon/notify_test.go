@@ -13,8 +13,8 @@ import (
 	"testing"
 
 	"are-we-alive/agent/daemon"
-	"are-we-alive/agent/notify"
 	"are-we-alive/agent/notify/attempts"
+	notifyconfig "are-we-alive/agent/notify/config"
 	"are-we-alive/agent/notify/delivery"
 	"are-we-alive/test/support/awatest"
 	"are-we-alive/test/support/say"
@@ -50,9 +50,9 @@ func newNtfy(t *testing.T) *ntfy {
 }
 
 // target returns a notify URL for this server. more has further JSON fields, each after a comma.
-func (n *ntfy) target(t *testing.T, more string) []notify.Target {
+func (n *ntfy) target(t *testing.T, more string) []notifyconfig.Target {
 	t.Helper()
-	var c notify.Config
+	var c notifyconfig.Setting
 	err := c.UnmarshalText(fmt.Appendf(nil, `[{"url": "ntfy://ops:geheim@%s/geheim?disabletls=yes"%s}]`, n.Listener.Addr(),
 		more))
 	testaid.NoError(t, err)

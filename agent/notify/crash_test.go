@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"are-we-alive/agent/notify"
+	"are-we-alive/agent/notify/config"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/test/support/say"
 	"are-we-alive/test/support/sim"
@@ -168,7 +168,7 @@ func TestCrash_maintenance(t *testing.T) {
 
 func TestCrash_options(t *testing.T) {
 	sim.Run(t, sim.Options{Agents: 3}, func(w *sim.World) {
-		pager := w.AddChannel(sim.Channel{Name: "pager", Routes: notify.Routes{{CriticalOnly: true}}})
+		pager := w.AddChannel(sim.Channel{Name: "pager", Routes: config.Routes{{CriticalOnly: true}}})
 		patient := w.AddChannel(sim.Channel{Name: "patient", After: 10 * time.Minute})
 		reportHealth(w)
 		w.Begin()

@@ -15,6 +15,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"are-we-alive/agent/notify/config"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/diagnosis"
 	"are-we-alive/test/support/testaid"
@@ -38,7 +39,7 @@ func (m *memory) SaveNotified(key string, b []byte) error {
 // Unlike package sim, it needs no more than a list of the dead.
 type office struct {
 	t      *testing.T
-	chat   []Target
+	chat   []config.Target
 	agents []*Dispatcher
 	stores []*memory
 
@@ -54,7 +55,7 @@ type office struct {
 
 func inOffice(t *testing.T, agents int, test func(o *office)) {
 	synctest.Test(t, func(t *testing.T) {
-		var c Config
+		var c config.Setting
 		testaid.NoError(t, c.UnmarshalText([]byte("generic+http://chat.test/geheim")))
 		o := &office{t: t, chat: c.Targets, dead: map[int]time.Time{}, isWalled: func(int) bool { return false }}
 		for i := range agents {
@@ -242,7 +243,7 @@ func TestDispatcher_newChannelGetsAnOpenAlarmOnce(t *testing.T) {
 	for delay := range 5 {
 		inOffice(t, 6, func(o *office) {
 			for _, d := range o.agents {
-				d.Set(Settings{Removed: IDs(o.chat)})
+				d.Set(Settings{Removed: config.IDs(o.chat)})
 			}
 			o.locked(func() { o.dead[5] = time.Now() })
 			o.want(time.Minute + time.Duration(delay)*time.Second)
@@ -317,7 +318,7 @@ func TestDispatcher_droppedChannel(t *testing.T) {
 	})
 	t.Run("a command removes it", func(t *testing.T) {
 		inOffice(t, 1, func(o *office) {
-			o.agents[0].Set(Settings{Removed: IDs(o.chat)})
+			o.agents[0].Set(Settings{Removed: config.IDs(o.chat)})
 			o.want(time.Minute)
 			o.wantLogged(logged, 0)
 		})

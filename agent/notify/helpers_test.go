@@ -4,8 +4,9 @@ import (
 	"testing"
 	"time"
 
-	"are-we-alive/agent/notify"
+	"are-we-alive/agent/notify/config"
 	"are-we-alive/test/support/sim"
+	"are-we-alive/test/support/testaid"
 )
 
 // soon is the time in which the agent on duty sends a change.
@@ -32,6 +33,13 @@ func reportHealth(w *sim.World) {
 	}
 }
 
-func incidentTarget(t *testing.T) notify.Target {
+func incidentTarget(t *testing.T) config.Target {
 	return targets(t, "pagerduty:///0123456789abcdef0123456789abcdef")[0]
+}
+
+func targets(t *testing.T, setting string) []config.Target {
+	t.Helper()
+	var c config.Setting
+	testaid.NoError(t, c.UnmarshalText([]byte(setting)))
+	return c.Targets
 }

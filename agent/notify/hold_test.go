@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"are-we-alive/agent/notify"
+	"are-we-alive/agent/notify/config"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/test/support/say"
 	"are-we-alive/test/support/sim"
@@ -55,7 +55,7 @@ func TestSure_flappingWaitsForAfter(t *testing.T) {
 }
 
 func TestSure_afterCountsOnlyCriticalTime(t *testing.T) {
-	pager := sim.Channel{After: time.Minute, Routes: notify.Routes{{CriticalOnly: true}}}
+	pager := sim.Channel{After: time.Minute, Routes: config.Routes{{CriticalOnly: true}}}
 	withChannel(t, sim.Options{Agents: 3}, pager, func(w *sim.World, phone *sim.Service) {
 		w.Block("n1", "n3", true)
 		w.Advance(2 * time.Minute)

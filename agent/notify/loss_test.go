@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"are-we-alive/agent/notify"
+	"are-we-alive/agent/notify/config"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/test/support/say"
 	"are-we-alive/test/support/sim"
@@ -140,7 +140,7 @@ func TestLoss_unknownIsNoEnd(t *testing.T) {
 }
 
 func TestLoss_routeOfEitherEndGetsAPath(t *testing.T) {
-	routes := notify.Routes{{Labels: map[string]string{"role": "db"}}}
+	routes := config.Routes{{Labels: map[string]string{"role": "db"}}}
 	withMeasuredLoss(t, sim.Channel{Routes: routes}, func(w *sim.World, p *sim.Service) {
 		w.Label("role", "db", "n2")
 		w.ReportLoss("n4", "n3")

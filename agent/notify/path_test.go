@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"are-we-alive/agent/notify"
+	"are-we-alive/agent/notify/config"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/diagnosis"
 	"are-we-alive/pkg/report"
@@ -379,7 +379,7 @@ func TestBrokenPath_ofAContactEndsNoAlarmOfAnOutboundOnlyAgent(t *testing.T) {
 // People have the alarm about n2 although n1 can't know that, so the path's alarm doesn't replace its end.
 func TestBrokenPath_leavesNoAlarmOpenThatWasReportedAsFailed(t *testing.T) {
 	sim.Run(t, sim.Options{Agents: 3}, func(w *sim.World) {
-		w.AddChannel(sim.Channel{Name: "pager", Routes: notify.Routes{{CriticalOnly: true}}}, "n1")
+		w.AddChannel(sim.Channel{Name: "pager", Routes: config.Routes{{CriticalOnly: true}}}, "n1")
 		w.Judge()
 		w.Begin()
 		w.Block("n1", "n2", true)

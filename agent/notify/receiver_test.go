@@ -11,6 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"are-we-alive/agent/notify/config"
 	"are-we-alive/agent/notify/delivery"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/diagnosis"
@@ -22,9 +23,9 @@ var (
 	chatTarget     = targetOf("ntfy://ntfy.example/ops")
 )
 
-func targetOf(text string) Target {
+func targetOf(text string) config.Target {
 	url, _ := delivery.ParseURL(text)
-	return Target{URL: url, Resolved: true}
+	return config.Target{URL: url, Resolved: true}
 }
 
 // outage returns the message about n1, which is unreachable, and about dead nodes.
@@ -68,7 +69,7 @@ func TestMessage_TextsFor(t *testing.T) {
 }
 
 // fakeService returns a receiver whose service gives the answers in turn, and then accepts everything.
-func fakeService(target Target, answers ...error) (r *URLReceiver, got *[]delivery.Text, askedOthers *int) {
+func fakeService(target config.Target, answers ...error) (r *URLReceiver, got *[]delivery.Text, askedOthers *int) {
 	r, got, askedOthers = NewReceiver(target, nil), new([]delivery.Text), new(int)
 	r.send = func(_ context.Context, text delivery.Text) error {
 		*got = append(*got, text)

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"are-we-alive/agent/notify/config"
 	"are-we-alive/agent/notify/delivery"
 	"are-we-alive/pkg/awa"
 )
@@ -85,7 +86,7 @@ func TestRefusal_endsWithItsChannel(t *testing.T) {
 		d := o.agents[0]
 		o.setStatus(http.StatusGone)
 		o.test(d)
-		d.Set(Settings{Removed: IDs(o.chat)})
+		d.Set(Settings{Removed: config.IDs(o.chat)})
 		d.Set(Settings{Targets: o.chat})
 		o.wantFailing(d, false)
 	})

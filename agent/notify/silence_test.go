@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"are-we-alive/agent/notify"
+	"are-we-alive/agent/notify/config"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/test/support/say"
 	"are-we-alive/test/support/sim"
@@ -68,7 +68,7 @@ func TestSilence_closesTheProblemForAScript(t *testing.T) {
 func withMaintainedShop(t *testing.T, office, shop int, test func(w *sim.World, office []string, chat, pager *sim.Service)) {
 	sim.Run(t, sim.Options{Agents: office + shop}, func(w *sim.World) {
 		chat := w.AddChannel(sim.Channel{Name: "chat"})
-		pager := w.AddChannel(sim.Channel{Name: "pager", Routes: notify.Routes{{CriticalOnly: true}}})
+		pager := w.AddChannel(sim.Channel{Name: "pager", Routes: config.Routes{{CriticalOnly: true}}})
 		w.Label("site", "office", w.Names()[:office]...)
 		w.Label("site", "shop", w.Names()[office:]...)
 		w.Begin()
@@ -114,7 +114,7 @@ func TestMaintainedSite_pagesWhenTheMaintenanceEnds(t *testing.T) {
 func TestMaintenance_pagesForADeathInTheSameSite(t *testing.T) {
 	for _, site := range []string{"", "office"} {
 		sim.Run(t, sim.Options{Agents: 3}, func(w *sim.World) {
-			pager := w.AddChannel(sim.Channel{Name: "pager", Routes: notify.Routes{{CriticalOnly: true}}})
+			pager := w.AddChannel(sim.Channel{Name: "pager", Routes: config.Routes{{CriticalOnly: true}}})
 			if site != "" {
 				w.Label("site", site, w.Names()...)
 			}

@@ -19,7 +19,7 @@ import (
 	"time"
 
 	"are-we-alive/agent/daemon"
-	"are-we-alive/agent/notify"
+	notifyconfig "are-we-alive/agent/notify/config"
 	"are-we-alive/agent/notify/delivery"
 	"are-we-alive/agent/server"
 	"are-we-alive/pkg/awa"
@@ -241,7 +241,7 @@ func TestAccess_channels(t *testing.T) {
 func TestAccess_sharedAndDroppedChannels(t *testing.T) {
 	chat := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
 	t.Cleanup(chat.Close)
-	var urls notify.Config
+	var urls notifyconfig.Setting
 	testaid.NoError(t, urls.UnmarshalText([]byte(`"generic+`+chat.URL+`/ops"`)))
 	id := urls.Targets[0].URL.ID()
 	key := trust.NewKey()

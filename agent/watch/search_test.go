@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"are-we-alive/agent/notify"
+	notifyconfig "are-we-alive/agent/notify/config"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/test/support/say"
 	"are-we-alive/test/support/sim"
@@ -17,7 +17,7 @@ import (
 // withHiddenDevices runs a judged test in which only the last agents reach t1 and p1. The phone gets critical problems.
 func withHiddenDevices(t *testing.T, agents, admitted int, test func(w *sim.World, phone *sim.Service)) {
 	sim.Run(t, sim.Options{Agents: agents, Ports: 1, Pings: 1}, func(w *sim.World) {
-		phone := w.AddChannel(sim.Channel{Name: "phone", Routes: notify.Routes{{CriticalOnly: true}}})
+		phone := w.AddChannel(sim.Channel{Name: "phone", Routes: notifyconfig.Routes{{CriticalOnly: true}}})
 		blockFor(w, "t1", w.Names()[:agents-admitted]...)
 		blockFor(w, "p1", w.Names()[:agents-admitted]...)
 		w.Judge()

@@ -18,7 +18,8 @@ func (t *table) unwatched(r Result) {
 	all := groupBy(filter(r.Status.Nodes, func(n awa.NodeStatus) bool { return n.Self != nil && points(n) != "" }), points)
 	for i, same := range all {
 		if i == few && t.o.Verbose < 2 {
-			t.addSentence("", "and unwatched file systems on "+words.Count(len(slices.Concat(all[i:]...)), "more server")+t.howToSeeAll())
+			rest := words.Count(len(slices.Concat(all[i:]...)), "more server")
+			t.addSentence("", "and unwatched file systems on "+rest+t.howToSeeAll())
 			return
 		}
 		t.addSentence("", "not watched for failures on "+namesText(same, maxWhy)+": "+clip(plain(points(same[0])), maxText))

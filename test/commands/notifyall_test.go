@@ -15,7 +15,7 @@ import (
 	"syscall"
 	"testing"
 
-	"are-we-alive/agent/notify"
+	notifyconfig "are-we-alive/agent/notify/config"
 	"are-we-alive/agent/notify/shared"
 	"are-we-alive/test/support/program"
 	"are-we-alive/test/support/rig"
@@ -267,10 +267,10 @@ func TestNotifyAll_refused(t *testing.T) {
 		wantRefusal(args, pattern)
 	}
 
-	for i := 1; i < notify.MaxTargets; i++ {
+	for i := 1; i < notifyconfig.MaxTargets; i++ {
 		s.share(chatURL(fmt.Sprint("room", i)))
 	}
-	wantRefusal(chatURL("extra"), fmt.Sprintf("at most %d are allowed.* exit 1$", notify.MaxTargets))
+	wantRefusal(chatURL("extra"), fmt.Sprintf("at most %d are allowed.* exit 1$", notifyconfig.MaxTargets))
 	s.share(id + " --severity critical") // a full cluster can still change a filter
 	s.want("notify remove --all "+id, "Removed.* exit 0$")
 	s.share(chatURL("extra"))

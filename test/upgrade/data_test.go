@@ -60,7 +60,8 @@ func TestData_one_agent(t *testing.T) {
 	})
 }
 
-// TestData_stopAll upgrades a healthy cluster as docs/reference/upgrades.md says for any build: stop all, install, start all.
+// TestData_stopAll upgrades a healthy cluster as docs/reference/upgrades.md says for any build: stop all, install,
+// start all.
 func TestData_stopAll(t *testing.T) {
 	t.Parallel()
 	everyCommit(t, func(t *testing.T, commit string) {

@@ -3,7 +3,7 @@ package channels
 import (
 	"slices"
 
-	"are-we-alive/agent/notify"
+	notifyconfig "are-we-alive/agent/notify/config"
 	"are-we-alive/pkg/awa"
 )
 
@@ -21,7 +21,7 @@ type Survey struct {
 
 // Known has the channels that this server can tell from their ids.
 type Known struct {
-	Targets               []notify.Target
+	Targets               []notifyconfig.Target
 	ScriptID, HeartbeatID string
 }
 

@@ -22,6 +22,7 @@ import (
 	"are-we-alive/agent/checks"
 	"are-we-alive/agent/config"
 	"are-we-alive/agent/notify"
+	notifyconfig "are-we-alive/agent/notify/config"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/words"
 )
@@ -101,7 +102,7 @@ type Server struct {
 	OnEvent  string   // "" for none
 	Notify   bool     // send a test message through OnEvent
 	Channels []Channel
-	Targets  []notify.Target // the entries of notify, and the cluster's channels
+	Targets  []notifyconfig.Target // the entries of notify, and the cluster's channels
 	Checks   []checks.Check
 	User     User // the user that runs the agent
 

@@ -11,7 +11,7 @@ import (
 	"are-we-alive/agent/admin/channels"
 	"are-we-alive/agent/admin/system"
 	"are-we-alive/agent/config"
-	"are-we-alive/agent/notify"
+	notifyconfig "are-we-alive/agent/notify/config"
 	"are-we-alive/agent/notify/delivery"
 )
 
@@ -72,7 +72,7 @@ func Examine(ctx context.Context, opts Options) Report {
 		s.Checks = loaded.Checks.Checks
 		report.Findings, s.Broken = configFindings(s, loaded)
 	}
-	var targets []notify.Target
+	var targets []notifyconfig.Target
 	var heartbeat delivery.URL
 	if opts.Notify {
 		heartbeat = loaded.HeartbeatURL
@@ -105,7 +105,7 @@ func Examine(ctx context.Context, opts Options) Report {
 }
 
 // tryURLs tests each target, and the heartbeat URL if there is one.
-func tryURLs(ctx context.Context, s Server, targets []notify.Target, heartbeat delivery.URL) (found []Finding) {
+func tryURLs(ctx context.Context, s Server, targets []notifyconfig.Target, heartbeat delivery.URL) (found []Finding) {
 	if len(targets) == 0 && heartbeat.IsZero() {
 		return nil
 	}

@@ -6,13 +6,13 @@ import (
 	"strings"
 
 	"are-we-alive/agent/admin/channels"
-	"are-we-alive/agent/notify"
+	notifyconfig "are-we-alive/agent/notify/config"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/words"
 )
 
 // Coverage returns a sentence about the nodes that a route selects. nodes is the node list, or empty if it is unknown.
-func Coverage(r notify.Route, nodes []awa.Node) string {
+func Coverage(r notifyconfig.Route, nodes []awa.Node) string {
 	severity := ""
 	if r.CriticalOnly {
 		severity = ", CRITICAL only"
@@ -74,7 +74,7 @@ func labelsInOtherCase(e *exam) (found []Finding) {
 }
 
 // routedLabels returns each label that an entry of notify names once, as "env=prod".
-func routedLabels(targets []notify.Target) []string {
+func routedLabels(targets []notifyconfig.Target) []string {
 	var all []string
 	for _, t := range targets {
 		for _, r := range t.Routes {
@@ -99,7 +99,7 @@ func uncoveredNodes(e *exam) []Finding {
 	}
 	var uncovered []string
 	for _, n := range e.list().nodes {
-		covers := func(t notify.Target) bool { return t.Routes.Select(&n, awa.SeverityCritical) }
+		covers := func(t notifyconfig.Target) bool { return t.Routes.Select(&n, awa.SeverityCritical) }
 		if !slices.ContainsFunc(e.Targets, covers) {
 			uncovered = append(uncovered, n.Name)
 		}
@@ -114,7 +114,7 @@ func uncoveredNodes(e *exam) []Finding {
 }
 
 // unusedLabels warns if no node has all of the labels. effect is what that means for the target's entry.
-func unusedLabels(e *exam, t notify.Target, labels map[string]string, effect string) []Finding {
+func unusedLabels(e *exam, t notifyconfig.Target, labels map[string]string, effect string) []Finding {
 	if len(labels) == 0 {
 		return nil
 	}
@@ -129,7 +129,7 @@ func unusedLabels(e *exam, t notify.Target, labels map[string]string, effect str
 }
 
 // whereToEdit says where a target's filter is set.
-func whereToEdit(e *exam, t notify.Target) string {
+func whereToEdit(e *exam, t notifyconfig.Target) string {
 	if t.IsShared {
 		return "with the flags of awa-agent notify add " + channels.ShortID(t.URL.ID()) + " --all"
 	}

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"are-we-alive/agent/notify"
+	notifyconfig "are-we-alive/agent/notify/config"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/test/support/testaid"
 )
@@ -16,19 +16,19 @@ func TestCoverage(t *testing.T) {
 		nodes[i].Labels = prod
 	}
 	for want, test := range map[string]struct {
-		route notify.Route
+		route notifyconfig.Route
 		nodes []awa.Node
 	}{
-		"Covers all nodes":                {notify.Route{}, nodes},
-		"Covers all nodes, CRITICAL only": {notify.Route{CriticalOnly: true}, nil},
-		"Covers nodes with env=prod":      {notify.Route{Labels: prod}, nil},
-		"Covers 0 nodes with env=prod":    {notify.Route{Labels: prod}, nodes[40:]},
+		"Covers all nodes":                {notifyconfig.Route{}, nodes},
+		"Covers all nodes, CRITICAL only": {notifyconfig.Route{CriticalOnly: true}, nil},
+		"Covers nodes with env=prod":      {notifyconfig.Route{Labels: prod}, nil},
+		"Covers 0 nodes with env=prod":    {notifyconfig.Route{Labels: prod}, nodes[40:]},
 		"Covers 40 nodes with env=prod, CRITICAL only: web1, web2, web3 and 37 more": {
-			notify.Route{Labels: prod, CriticalOnly: true}, nodes},
-		"Covers nodes without env=prod":         {notify.Route{Except: prod}, nil},
-		"Covers 1 node without env=prod: web41": {notify.Route{Except: prod}, nodes[:41]},
+			notifyconfig.Route{Labels: prod, CriticalOnly: true}, nodes},
+		"Covers nodes without env=prod":         {notifyconfig.Route{Except: prod}, nil},
+		"Covers 1 node without env=prod: web41": {notifyconfig.Route{Except: prod}, nodes[:41]},
 		"Covers nodes with env=prod, but without role=db": {
-			notify.Route{Labels: prod, Except: map[string]string{"role": "db"}}, nil},
+			notifyconfig.Route{Labels: prod, Except: map[string]string{"role": "db"}}, nil},
 	} {
 		if got := Coverage(test.route, test.nodes); got != want {
 			t.Errorf("%q, want %q", got, want)
@@ -49,7 +49,7 @@ func TestLook_routes(t *testing.T) {
 		`"env=prod", "except_label": "role=bd"`: "No node has the label role=bd, so an entry of notify for " +
 			"ntfy://a.example/… leaves",
 	} {
-		var c notify.Config
+		var c notifyconfig.Setting
 		testaid.NoError(t, c.UnmarshalText([]byte(`{"url": "ntfy://a.example/ops", "label": `+label+`}`)))
 		s := w.server(t)
 		s.Targets = c.Targets
@@ -66,7 +66,7 @@ func TestLook_labelInOtherCase(t *testing.T) {
 	w.nodes[0].Labels = map[string]string{"env": "prod"}
 	w.nodes[1].Labels = map[string]string{"env": "Prod"}
 	w.nodes[2].Labels = map[string]string{"env": "production"}
-	var c notify.Config
+	var c notifyconfig.Setting
 	testaid.NoError(t, c.UnmarshalText([]byte(`[{"url": "ntfy://a.example/pager", "label": "env=prod"},
 		{"url": "ntfy://a.example/chat", "except_label": "env=prod"}]`)))
 	s := w.server(t)
@@ -96,7 +96,7 @@ func TestLook_uncoveredNodes(t *testing.T) {
 			"No entry of notify covers web1, web4, web5 and 2 more, so"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			var c notify.Config
+			var c notifyconfig.Setting
 			testaid.NoError(t, c.UnmarshalText([]byte("["+test.entries+"]")))
 			s := w.server(t)
 			s.Targets = c.Targets

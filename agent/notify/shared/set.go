@@ -23,7 +23,7 @@ import (
 	"slices"
 	"strings"
 
-	"are-we-alive/agent/notify"
+	"are-we-alive/agent/notify/config"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/conf"
 )
@@ -53,8 +53,8 @@ type Record struct {
 func (r Record) String() string { return fmt.Sprintf("version %d, edit %s", r.Version, r.Edit) }
 
 // Target returns the record's channel. ok is false if it was removed, or if this build can't read it.
-func (r Record) Target() (t notify.Target, ok bool) {
-	var parsed notify.Config
+func (r Record) Target() (t config.Target, ok bool) {
+	var parsed config.Setting
 	parsed.UnmarshalText([]byte(r.Entries)) // it keeps the valid entries
 	for _, t := range parsed.Targets {
 		if t.URL.ID() == r.ID {
@@ -111,7 +111,7 @@ func (s Set) Digest() string {
 }
 
 // Targets returns the channels that were not removed.
-func (s Set) Targets() (all []notify.Target) {
+func (s Set) Targets() (all []config.Target) {
 	for _, r := range s.Records {
 		if t, ok := r.Target(); ok {
 			all = append(all, t)
@@ -122,8 +122,8 @@ func (s Set) Targets() (all []notify.Target) {
 
 // MergeTargets returns the targets of a server's file, and then the shared ones. A URL that is in both has the shared
 // filters, so that it doesn't matter which agent sends.
-func MergeTargets(own, shared []notify.Target) []notify.Target {
-	isShared := func(t notify.Target) bool { return slices.Contains(notify.IDs(shared), t.URL.ID()) }
+func MergeTargets(own, shared []config.Target) []config.Target {
+	isShared := func(t config.Target) bool { return slices.Contains(config.IDs(shared), t.URL.ID()) }
 	return append(slices.DeleteFunc(slices.Clone(own), isShared), shared...)
 }
 

@@ -12,7 +12,7 @@ import (
 	"strings"
 	"testing"
 
-	"are-we-alive/agent/notify"
+	"are-we-alive/agent/notify/config"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/test/support/testaid"
 )
@@ -22,8 +22,8 @@ const (
 	pager = `{"url": "ntfy://b.test/geheim", "severity": "critical"}`
 )
 
-func targetsOf(t *testing.T, entries string) []notify.Target {
-	var c notify.Config
+func targetsOf(t *testing.T, entries string) []config.Target {
+	var c config.Setting
 	testaid.NoError(t, c.UnmarshalText([]byte(entries)))
 	return c.Targets
 }
@@ -36,7 +36,7 @@ type agent struct {
 	dir     string
 	cluster string
 	removed *agent // its list lacks this one, and has all others
-	uses    []notify.Target
+	uses    []config.Target
 	other   *agent // answers all its calls
 }
 
@@ -51,7 +51,7 @@ func (a *agent) restart() {
 	a.Keeper = NewKeeper(Config{DataDir: a.dir, Client: a, Log: slog.New(slog.DiscardHandler),
 		Member:   func() (cluster, uid string) { return a.cluster, a.dir },
 		IsListed: func(uid string) bool { return a.removed == nil || uid != a.removed.dir },
-		Use:      func(targets []notify.Target) { a.uses = targets },
+		Use:      func(targets []config.Target) { a.uses = targets },
 		Settle:   func() []string { return nil }})
 }
 

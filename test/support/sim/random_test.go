@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"are-we-alive/agent/notify"
+	notifyconfig "are-we-alive/agent/notify/config"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/test/support/sim"
 	"are-we-alive/test/support/testaid"
@@ -256,12 +256,12 @@ func (f *fate) arrangeChannels() {
 }
 
 // routes returns one or two random routes with a probability of 1/oneIn, and otherwise nil.
-func (f *fate) routes(oneIn int) (all notify.Routes) {
+func (f *fate) routes(oneIn int) (all notifyconfig.Routes) {
 	if !f.oneIn(oneIn) {
 		return nil
 	}
 	for range 1 + f.IntN(2) {
-		r := notify.Route{CriticalOnly: f.oneIn(2)}
+		r := notifyconfig.Route{CriticalOnly: f.oneIn(2)}
 		if !f.oneIn(3) {
 			r.Labels = map[string]string{"site": f.anySite()}
 		}

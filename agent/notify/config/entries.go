@@ -1,4 +1,4 @@
-package notify
+package config
 
 import (
 	"encoding/json"
@@ -21,7 +21,7 @@ func EntriesOf(value []byte, id string) (found []Entry) {
 			continue
 		}
 		for _, url := range splitURLs(urls) {
-			var c Config
+			var c Setting
 			if c.addURL(t, url) != nil || !slices.Contains(IDs(c.Targets), id) {
 				continue
 			}

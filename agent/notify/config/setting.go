@@ -1,4 +1,5 @@
-package notify
+// Package config reads the notify setting: which URLs are told, of what, and when. Package notify does the telling.
+package config
 
 import (
 	"bytes"
@@ -43,8 +44,8 @@ func IDs(targets []Target) []string {
 	return ids
 }
 
-// Config is the notify setting. It implements encoding.TextUnmarshaler.
-type Config struct{ Targets []Target }
+// Setting is the notify setting. It implements encoding.TextUnmarshaler.
+type Setting struct{ Targets []Target }
 
 // The limits of the notify setting.
 const (
@@ -56,11 +57,11 @@ const (
 )
 
 // String implements fmt.Stringer, without secrets.
-func (c Config) String() string { return fmt.Sprint(c.Targets) }
+func (c Setting) String() string { return fmt.Sprint(c.Targets) }
 
 // UnmarshalText adds the valid entries of a bare URL or of JSON: a URL string, an object, or an array of these. It
 // joins a *conf.EntryError for each wrong entry. Each error is one sentence about the setting, without secrets.
-func (c *Config) UnmarshalText(text []byte) error {
+func (c *Setting) UnmarshalText(text []byte) error {
 	text = bytes.TrimSpace(text)
 	if len(text) == 0 {
 		return nil
@@ -95,7 +96,7 @@ var entryKeys = []string{"url", "label", "except_label", "severity", "after", "r
 
 // addEntry adds the valid URLs of an entry. If a key appears twice, the later value counts. key is a misspelled or
 // repeated key of a wrong entry, or "".
-func (c *Config) addEntry(entry json.RawMessage) (key string, err error) {
+func (c *Setting) addEntry(entry json.RawMessage) (key string, err error) {
 	members := conf.Members(entry)
 	t, urls, err := readTarget(entry)
 	if err != nil {
@@ -134,7 +135,7 @@ func splitURLs(text string) (urls []string) {
 }
 
 // addURL adds a target with the options of t for each recipient of a URL.
-func (c *Config) addURL(t Target, text string) error {
+func (c *Setting) addURL(t Target, text string) error {
 	url, err := delivery.ParseURL(text)
 	if err != nil {
 		return fmt.Errorf("%w, such as ntfy://ntfy.sh/TOPIC", err)
@@ -154,7 +155,7 @@ func (c *Config) addURL(t Target, text string) error {
 
 // add adds a target that has one route. If a target with the same URL exists, it adds only the route to that target, so
 // that nothing is sent twice.
-func (c *Config) add(t Target) error {
+func (c *Setting) add(t Target) error {
 	i := slices.IndexFunc(c.Targets, func(o Target) bool { return o.URL.ID() == t.URL.ID() })
 	if i < 0 {
 		c.Targets = append(c.Targets, t)
@@ -287,36 +288,4 @@ func readDuration(key string, value json.RawMessage, least, most time.Duration) 
 		return 0, fmt.Errorf("has an invalid %s: use a time %s, such as \"10m\" or \"4h\"", key, limits)
 	}
 	return d, nil
-}
-
-// Route selects problems by their node and their severity. The zero Route selects all.
-type Route struct {
-	// Labels are the labels that a problem's node must have, as with check_awa --label. Problems of the whole cluster
-	// always match.
-	Labels map[string]string
-	// Except leaves out the nodes that have all of these labels. If it is empty, it leaves out none.
-	Except map[string]string
-	// CriticalOnly leaves out warnings, and news that is not a problem.
-	CriticalOnly bool
-}
-
-// Covers reports whether the route selects problems of n.
-func (r Route) Covers(n awa.Node) bool {
-	isLeftOut := len(r.Except) > 0 && n.HasLabels(r.Except)
-	return n.HasLabels(r.Labels) && !isLeftOut
-}
-
-func (r Route) equal(other Route) bool {
-	return r.CriticalOnly == other.CriticalOnly && maps.Equal(r.Labels, other.Labels) && maps.Equal(r.Except, other.Except)
-}
-
-// Routes selects a problem if any of its routes does. If it is empty, it selects all problems.
-type Routes []Route
-
-// Select reports whether a problem of this severity is selected. n is its node, or nil if it has none on the list.
-func (routes Routes) Select(n *awa.Node, severity awa.Severity) bool {
-	return len(routes) == 0 || slices.ContainsFunc(routes, func(r Route) bool {
-		isSevere := severity == awa.SeverityCritical || !r.CriticalOnly
-		return isSevere && (n == nil || r.Covers(*n))
-	})
 }

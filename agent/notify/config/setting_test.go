@@ -1,23 +1,23 @@
-package notify_test
+package config_test
 
 import (
 	"strings"
 	"testing"
 	"time"
 
-	"are-we-alive/agent/notify"
+	"are-we-alive/agent/notify/config"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/test/support/testaid"
 )
 
-func targets(t *testing.T, config string) []notify.Target {
+func targets(t *testing.T, text string) []config.Target {
 	t.Helper()
-	var c notify.Config
-	testaid.NoError(t, c.UnmarshalText([]byte(config)))
+	var c config.Setting
+	testaid.NoError(t, c.UnmarshalText([]byte(text)))
 	return c.Targets
 }
 
-func TestConfig(t *testing.T) {
+func TestSetting(t *testing.T) {
 	all := targets(t, `["ntfy://ntfy.example/ops", {"url": "pagerduty:///0123456789abcdef0123456789abcdef", "after": "2m",
 		"repeat": "4h", "#": "night"}, {"url": "matrix://ops:secret@matrix.example/?rooms=a", "resolved": false}]`)
 	if len(all) != 3 || !all[0].Resolved || all[1].After != 2*time.Minute || all[1].Repeat != 4*time.Hour ||
@@ -34,7 +34,7 @@ func TestConfig(t *testing.T) {
 		}
 	}
 	const first = "has a mistake: entry 1 "
-	for config, want := range map[string]string{
+	for text, want := range map[string]string{
 		`17`:                                          first + "is not a URL, such as ntfy://ntfy.sh/TOPIC",
 		`["ntfy.example/geheim"]`:                     first + "is not a URL, such as ntfy://ntfy.sh/TOPIC",
 		`["slak://geheim"]`:                           first + `names the unknown service "slak": use bark, `,
@@ -58,9 +58,9 @@ func TestConfig(t *testing.T) {
 		`[{"url": "ntfy://a/b", "severity": "high"}]`:      first + `has an invalid severity: use "critical"`,
 		`["ntfy://a/b"`:                                    "must be a URL, or an array of URLs and objects",
 	} {
-		err := new(notify.Config).UnmarshalText([]byte(config))
+		err := new(config.Setting).UnmarshalText([]byte(text))
 		if err == nil || !strings.HasPrefix(err.Error(), want) || strings.Contains(err.Error(), "geheim") {
-			t.Errorf("%s is refused with\n%v\nwant\n%s", config, err, want)
+			t.Errorf("%s is refused with\n%v\nwant\n%s", text, err, want)
 		}
 	}
 }
@@ -90,7 +90,7 @@ func TestRoutes_Select(t *testing.T) {
 			t.Errorf("%s: Select = %v, want %v", name, got, c.want)
 		}
 	}
-	err := new(notify.Config).UnmarshalText([]byte(`["ntfy://a/b", {"url": "ntfy://a/b", "label": "a=b", "after": "1m"}]`))
+	err := new(config.Setting).UnmarshalText([]byte(`["ntfy://a/b", {"url": "ntfy://a/b", "label": "a=b", "after": "1m"}]`))
 	if err == nil || !strings.Contains(err.Error(), "give both the same after") {
 		t.Errorf("UnmarshalText with different options for one URL: %v, want the advice to make them the same", err)
 	}
@@ -129,7 +129,7 @@ func TestRoutes_labelAndExceptLabel(t *testing.T) {
 		`"except_label": ["env=a", "env=b"]`:              "has two values for the label env in except_label",
 		`"except_label": "env=prod", "label": "env=prod"`: "covers no node",
 	} {
-		err := new(notify.Config).UnmarshalText([]byte(`{"url": "ntfy://a/b", ` + entry + `}`))
+		err := new(config.Setting).UnmarshalText([]byte(`{"url": "ntfy://a/b", ` + entry + `}`))
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want %q", entry, err, want)
 		}
