@@ -86,7 +86,7 @@ func (k *listKeeper) Changes(since uint64, _ int) ([]awa.Change, error) {
 func (k *listKeeper) Status(awa.StatusQuery) (awa.ClusterStatus, error) {
 	set, err := k.Nodes()
 	self := k.Self()
-	nodes := []awa.NodeStatus{{Node: set.Nodes[0], Verdict: awa.Online, Self: &self, Checks: self.Checks}}
+	nodes := []awa.NodeStatus{{Node: set.Nodes[0], Verdict: awa.Online, Self: &self, Vitals: awa.Vitals{Checks: self.Checks}}}
 	for _, n := range set.Nodes {
 		if slices.Contains(k.online, n.Name) {
 			nodes = append(nodes, awa.NodeStatus{Node: n, Verdict: awa.Online})

@@ -56,7 +56,7 @@ func IsInstalled(configFile, dataDir string) bool {
 	return configFile == awa.ConfigFile || dataDir == awa.DataDir
 }
 
-// Faults says what is wrong, by health code. See awa.Self.Disks.
+// Faults says what is wrong, by health code. See awa.Vitals.Disks.
 type Faults = map[awa.HealthCode]string
 
 // Monitor watches the disks of a server. It is safe for concurrent use, but Begin and Run must not overlap.

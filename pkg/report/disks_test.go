@@ -23,7 +23,7 @@ func TestFileSystemCodes_settings(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			db1 := awa.NodeStatus{Node: awa.Node{ID: 1, Name: "db1", UID: "db1"}, Verdict: awa.Online,
-				Disks: map[awa.HealthCode]string{test.code: "/var/log"}}
+				Vitals: awa.Vitals{Disks: map[awa.HealthCode]string{test.code: "/var/log"}}}
 			st := awa.ClusterStatus{Agent: "db1", Leader: "db1", Voters: []string{"db1"}, Nodes: []awa.NodeStatus{db1}}
 			if !test.code.Derived() {
 				st.Health = []awa.Condition{test.code.Condition("db1")}

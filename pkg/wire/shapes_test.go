@@ -1,6 +1,8 @@
 package wire
 
 import (
+	stdjson "encoding/json"
+	"reflect"
 	"strings"
 	"testing"
 	"time"
@@ -33,6 +35,30 @@ func TestOpinion_carriesWitness(t *testing.T) {
 		testaid.NoError(t, json.Unmarshal(raw, &answer))
 		if got := answer.Opinions()[0]; got != want {
 			t.Errorf("%s is read as %+v, want %+v", raw, got, want)
+		}
+	}
+}
+
+// The fast JSON library compiles its own code for embedded structs, and must leave out the same keys as the standard one.
+func TestNodeStatus_embedsItsVitals(t *testing.T) {
+	for _, vitals := range []awa.Vitals{
+		{},
+		{Checks: []awa.CheckResult{{Name: "raid", State: awa.CheckOK}}},
+		{Crash: &awa.Crash{At: 1, Back: 2}},
+		{Loss: &awa.Loss{Percent: 5}, BrokenPaths: []awa.BrokenPath{{Peer: "db1", Since: 1}}},
+		{Disks: map[awa.HealthCode]string{awa.FileSystemFull: "/tmp has no space left"}},
+	} {
+		n := awa.NodeStatus{Node: awa.Node{Port: 1}, Vitals: vitals, Self: &awa.Self{Vitals: vitals}}
+		for _, shape := range []any{NewNodeStatus(n), NewBriefNodeStatus(n)} {
+			got, err := json.Marshal(shape)
+			testaid.NoError(t, err)
+			want, err := stdjson.Marshal(shape)
+			testaid.NoError(t, err)
+			var back NodeStatus
+			testaid.NoError(t, json.Unmarshal(got, &back))
+			if string(got) != string(want) || !reflect.DeepEqual(back.Vitals, vitals) {
+				t.Errorf("got %s, which reads as %+v; want %s", got, back.Vitals, want)
+			}
 		}
 	}
 }

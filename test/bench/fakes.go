@@ -255,6 +255,6 @@ func fakeSelf(i int, started time.Time) awa.Self {
 		Sees:     []uint64{},
 		TCP:      true,
 		Ping:     true,
-		Loss:     &awa.Loss{},
+		Vitals:   awa.Vitals{Loss: &awa.Loss{}},
 	}
 }

@@ -96,7 +96,7 @@ func newNamedSites(agents int, fault string, name func(i int) string) *threeSite
 	s := &threeSites{status: awa.ClusterStatus{ClusterName: "prod", Agent: asked, Leader: asked, Voters: []string{asked},
 		SweptAt: now}}
 	for _, n := range nodes {
-		status := awa.NodeStatus{Node: n, Verdict: awa.Online, Since: now.Add(-time.Hour), Loss: &awa.Loss{},
+		status := awa.NodeStatus{Node: n, Verdict: awa.Online, Since: now.Add(-time.Hour), Vitals: awa.Vitals{Loss: &awa.Loss{}},
 			Self: &awa.Self{UID: n.UID, Name: n.Name, Sees: []uint64{}}}
 		var paths []awa.Path
 		for _, peer := range nodes {

@@ -29,18 +29,19 @@ func TestLook_derivedCodes(t *testing.T) {
 		own, other awa.NodeStatus
 		want       string // the start of the output
 	}{
-		"its reboot": {own: awa.NodeStatus{Crash: crash},
+		"its reboot": {own: awa.NodeStatus{Vitals: awa.Vitals{Crash: crash}},
 			want: say.Crashed.Headline("web1") + " (UNEXPECTED_REBOOT): " + say.Crashed.Why() + " ! " + say.Crashed.Advice("web1")},
-		"its link": {own: awa.NodeStatus{Loss: link},
+		"its link": {own: awa.NodeStatus{Vitals: awa.Vitals{Loss: link}},
 			want: say.LosesPackets.Headline("web1") + " (PACKET_LOSS): about 16%, seen by 3 of 3 agents ✗ " +
 				say.LosesPackets.Advice("web1")},
-		"a path from it": {other: awa.NodeStatus{Loss: path},
+		"a path from it": {other: awa.NodeStatus{Vitals: awa.Vitals{Loss: path}},
 			want: say.Path("web1", "db1").Headline("") + " (PACKET_LOSS): about 16% ✗ " + say.Path("web1", "db1").Advice("")},
-		"a full volume": {own: awa.NodeStatus{Disks: map[awa.HealthCode]string{awa.FileSystemFull: "/tmp is full"}},
+		"a full volume": {own: awa.NodeStatus{
+			Vitals: awa.Vitals{Disks: map[awa.HealthCode]string{awa.FileSystemFull: "/tmp is full"}}},
 			want: say.Of(awa.FileSystemFull).Headline("web1") + " (FILESYSTEM_FULL): /tmp is full ✗ " +
 				say.Of(awa.FileSystemFull).Advice("web1") + ". This shows the free space"},
-		"another server":    {other: awa.NodeStatus{Crash: crash, Loss: link}},
-		"under maintenance": {own: awa.NodeStatus{Node: maintained, Crash: crash, Loss: link}},
+		"another server":    {other: awa.NodeStatus{Vitals: awa.Vitals{Crash: crash, Loss: link}}},
+		"under maintenance": {own: awa.NodeStatus{Node: maintained, Vitals: awa.Vitals{Crash: crash, Loss: link}}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			nodes := []awa.NodeStatus{test.own, test.other}

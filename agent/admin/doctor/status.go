@@ -94,7 +94,7 @@ func (e *exam) pinged() awa.ClusterStatus {
 			continue
 		}
 		n := decide(a.node, e.evidenceOf(a), nil, a.joining)
-		n.Checks = nil // local checks are not a result of the ping
+		n.Vitals = awa.Vitals{} // they are not a result of the ping
 		st.Nodes = append(st.Nodes, n)
 		if e.isWell(a) {
 			st.Isolated = false

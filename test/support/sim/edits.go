@@ -104,7 +104,8 @@ func (w *World) MaintainUntilOnline(name string) {
 func (w *World) Silence(name string, code awa.HealthCode, d time.Duration) {
 	w.tell("Silence", name, code, d)
 	s := w.named(name)
-	silence := diagnosis.NewSilence(&awa.NodeStatus{Checks: w.now().selfOf(s).Checks}, code, time.Now().Add(d), "")
+	vitals := awa.Vitals{Checks: w.now().selfOf(s).Checks}
+	silence := diagnosis.NewSilence(&awa.NodeStatus{Vitals: vitals}, code, time.Now().Add(d), "")
 	w.edit(s, func(st *state) { st.node = st.node.WithSilences([]awa.Silence{silence}) })
 }
 

@@ -157,7 +157,7 @@ func (m *moment) selfOf(s *server) awa.Self {
 	now := time.Now().Add(st.skew)
 	self := awa.Self{Name: st.node.Name, UID: st.node.UID, Cluster: clusterID, State: m.listState, Boot: st.bootID(),
 		Time: now.Unix(), TimeMS: now.UnixMilli(), TCP: true, Ping: true, Kinds: awa.LaterKinds(),
-		CantPing: st.cantPing, Crash: st.lastCrash,
+		CantPing: st.cantPing, Vitals: awa.Vitals{Crash: st.lastCrash},
 		Leader: m.leaderOf(s).UID}
 	if st.check != "" {
 		self.Checks = []awa.CheckResult{{Name: "raid", State: st.check, Text: "md0 is " + string(st.check)}}
