@@ -197,7 +197,7 @@ func (m *Monitor) Describe(self *awa.Self) {
 	self.Disks = m.Faults()
 	self.Unwatched = m.Unwatched()
 	for _, code := range codes {
-		if self.Disks[code] != "" && !code.Derived() && !slices.Contains(self.Health, code) {
+		if self.Disks[code] != "" && !code.Has(awa.Derived) && !slices.Contains(self.Health, code) {
 			self.Health = append(self.Health, code)
 		}
 	}

@@ -134,12 +134,6 @@ func (s *snapshot) notifications() string {
 	return fmt.Sprintf("Set up on %d of the %d agents that answered", notifying, answered)
 }
 
-// replicationCodes are the health codes that concern the copies of the node list.
-var replicationCodes = []awa.HealthCode{
-	awa.LastMajority, awa.DiskFull, awa.DiskReadOnly, awa.DataDamaged, awa.Diverged, awa.OtherHistory, awa.OtherCluster,
-	awa.OldList, awa.Behind, awa.SetAside, awa.NoMajority, awa.NoLeader,
-}
-
 // replication returns the fold with the leader and the voters.
 func (s *snapshot) replication() page.Fold {
 	st := s.status
@@ -149,7 +143,7 @@ func (s *snapshot) replication() page.Fold {
 		{Name: "Node list", Value: fmt.Sprintf("At change %d on %s", st.State, st.Agent)},
 		{Name: "Cluster ID", Value: st.Cluster},
 	}}
-	isFault := func(c awa.Condition) bool { return slices.Contains(replicationCodes, c.Code) }
+	isFault := func(c awa.Condition) bool { return c.Code.Has(awa.OfReplication) }
 	awayVoters := s.countNodes(func(n *awa.NodeStatus) bool {
 		return n.Verdict != awa.Online && slices.Contains(st.Voters, n.Node.Name)
 	})

@@ -7,7 +7,7 @@ import (
 )
 
 // Vitals is what an agent says of its server's health, besides its health codes. In Self, the times are by that agent's
-// clock, and in a NodeStatus by the queried agent's. Readers derive codes from it; see HealthCode.Derived.
+// clock, and in a NodeStatus by the queried agent's. Readers derive codes from it; see Derived.
 type Vitals struct {
 	// Checks are the results of the local checks, sorted by name.
 	Checks []CheckResult `json:"checks,omitempty"`

@@ -126,11 +126,11 @@ func TestReachAdvice(t *testing.T) {
 		"because n1 doesn't have that address":               with(func(n *NotReached) { n.Foreign = true }),
 		"that is a loopback address":                         with(func(n *NotReached) { n.Addr = "127.0.0.1:1" }),
 	} {
-		if got := reachAdvice("n1", n, false); !strings.Contains(got, want) {
+		if got := reachAdvice("n1", n, false).Do; !strings.Contains(got, want) {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}
-	if got := reachAdvice("n1", connect, true); !strings.Contains(got, "so its address has probably changed") {
+	if got := reachAdvice("n1", connect, true).Do; !strings.Contains(got, "so its address has probably changed") {
 		t.Errorf("an agent that misses itself gets %q", got)
 	}
 }

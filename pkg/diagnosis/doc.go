@@ -16,7 +16,7 @@
 // For notifications, a [Survey] leaves one finding for each cause, and each cause has a [Policy].
 //
 // Some health codes are never in a status, because released programs would warn of them: Diagnose derives them from the
-// fields of each node. See awa.HealthCode.Derived.
+// fields of each node. See awa.Derived.
 //
 // # Invariants
 //

@@ -37,7 +37,7 @@ func (a Agent) unreached() awa.Condition {
 	own := a.Status.Agent
 	if n.NewAddress != "" {
 		detail := fmt.Sprintf("%s is listed at %s, but its address has changed to %s", own, n.Addr, n.NewAddress)
-		c := awa.NewCondition(awa.NotReached, own, detail, newAddressAdvice(n))
+		c := awa.NewConditionOf(awa.NotReached, own, detail, newAddressAdvice(n))
 		c.NewAddress = n.NewAddress
 		return c
 	}
@@ -46,7 +46,7 @@ func (a Agent) unreached() awa.Condition {
 	}
 	if !n.Since.IsZero() {
 		detail := fmt.Sprintf("%s can open no new connection to %s at %s", words.Some(n.By), own, n.Addr)
-		c := awa.NewCondition(awa.NotReached, own, detail, openPortOrCheck(words.Some(n.By)))
+		c := awa.NewConditionOf(awa.NotReached, own, detail, openPortOrCheck(words.Some(n.By)))
 		c.Since = n.Since.Unix()
 		return c
 	}
@@ -56,17 +56,17 @@ func (a Agent) unreached() awa.Condition {
 	detail := fmt.Sprintf("%s can't reach %s at %s (%s: %s)", words.Some(n.By), own, n.Addr, n.Stage, n.Error)
 	do := reachAdvice(own, n, missesItself)
 	if len(n.By) < n.Of {
-		do += ifThoseAreClosed(own, n.By)
+		do = orAcceptPaths(do, own, n.By)
 	}
-	return awa.NewCondition(awa.NotReached, own, detail, do)
+	return awa.NewConditionOf(awa.NotReached, own, detail, do)
 }
 
-// ifThoseAreClosed returns the sentence that follows the advice for a node that only some agents miss.
-func ifThoseAreClosed(node string, missedBy []string) string {
+// orAcceptPaths adds the sentence that follows the advice for a node that only some agents miss.
+func orAcceptPaths(advice words.Advice, node string, missedBy []string) words.Advice {
 	if len(missedBy) == 0 {
-		return ""
+		return advice
 	}
-	return ". If those paths were closed on purpose, run `" + shortAcceptCommand(node, missedBy) + "`"
+	return advice.And(". If those paths were closed on purpose, run {step}", acceptPaths(shortAcceptCommand(node, missedBy)))
 }
 
 // missedByOf returns, for the id of a node, the names of the agents that say that they miss it, unless that is accepted.
@@ -89,40 +89,44 @@ func missedByOf(nodes []awa.NodeStatus) map[uint64][]string {
 
 // reachAdvice returns the advice for an agent that others can't reach. missesItself is set if the agent can't connect
 // to its own address either.
-func reachAdvice(own string, n NotReached, missesItself bool) string {
+func reachAdvice(own string, n NotReached, missesItself bool) words.Advice {
 	host, _, _ := net.SplitHostPort(n.Addr)
 	switch {
 	case n.FollowsLease:
-		return "give the node a minute to follow its new lease. If it doesn't, run `awa-agent doctor`"
+		return words.Advise("give the node a minute to follow its new lease. If it doesn't, run {step}", awa.RunDoctor)
 	case IsLoopbackHost(host):
-		return "that is a loopback address, so set my_host to the name or address of the server"
+		return words.Advise("that is a loopback address, so set my_host to the name or address of the server")
 	case n.Verdict == awa.Mismatch:
-		return "something else answers there, so correct my_host and my_port"
+		return words.Advise("something else answers there, so correct my_host and my_port")
 	case n.Stage == awa.StageResolve:
-		return "set my_host to a name that their name servers know, or to an address"
+		return words.Advise("set my_host to a name that their name servers know, or to an address")
 	case n.Stage == awa.StageConnect && n.Foreign:
-		return "set my_host and my_port to an address that they can reach, because " + own + " doesn't have that address"
+		return words.Advise("set my_host and my_port to an address that they can reach, because " + own +
+			" doesn't have that address")
 	case n.Stage == awa.StageConnect && missesItself:
-		return fmt.Sprintf("correct %s in DNS, or set my_host: %s can't reach itself either, so its address has "+
-			"probably changed", host, own)
+		return words.Advise(fmt.Sprintf("correct %s in DNS, or set my_host: %s can't reach itself either, so its address has "+
+			"probably changed", host, own))
 	case n.Stage == awa.StageConnect && n.Of == 1: // with only two agents, either can be at fault
 		return openPortOrCheck(n.By[0])
 	case n.Stage == awa.StageConnect:
-		return "run `awa-agent doctor` and open the port in the firewall"
+		return words.Advise("run {step} and open the port in the firewall", awa.RunDoctor)
 	}
-	return "check the firewalls and the network between them and " + own
+	return words.Advise("check the firewalls and the network between them and " + own)
 }
 
 // newAddressAdvice returns the advice for an agent that has lost its listed address. The others may have lost theirs too.
-func newAddressAdvice(n NotReached) string {
-	const join = "run `awa-agent join HOST`, with the present address of another server for HOST"
+func newAddressAdvice(n NotReached) words.Advice {
+	const runJoin = "run {step}, with the present address of another server for HOST"
+	join := words.Step{Purpose: "Run", Command: "awa-agent join HOST"}
 	if n.FollowsLease {
-		return join
+		return words.Advise(runJoin, join)
 	}
-	return "set my_host to " + n.NewAddress + ", and restart the agent. If all servers have new addresses, then " + join
+	return words.Advise("set my_host to "+n.NewAddress+", and restart the agent. If all servers have new addresses, then "+
+		runJoin, join)
 }
 
 // openPortOrCheck returns the advice for a blocked port if the callers can be at fault too.
-func openPortOrCheck(callers string) string {
-	return "run `awa-agent doctor` and open the port in the firewall. If it is open, check the outbound rules of " + callers
+func openPortOrCheck(callers string) words.Advice {
+	return words.Advise("run {step} and open the port in the firewall. If it is open, check the outbound rules of "+callers,
+		awa.RunDoctor)
 }

@@ -123,8 +123,8 @@ var lineWordings = map[Cause]wording{
 		on:    "{pathEnd}",
 		do:    "test the way to {pathTarget}, and check the routers, firewalls and VPN {sites}"},
 	LossyPath: {
-		title: title{"The line {sites} is {still}" + LosingPackets, "The line {sites} has stopped " + LosingPackets,
-			"The line {sites} was " + LosingPackets},
+		title: title{"The line {sites} is {still}" + awa.LosingPackets, "The line {sites} has stopped " + awa.LosingPackets,
+			"The line {sites} was " + awa.LosingPackets},
 		why: "{loss}",
 		do:  "check the load and the routers of the line, starting with the route {worstPath}"},
 }

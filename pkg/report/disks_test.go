@@ -25,7 +25,7 @@ func TestFileSystemCodes_settings(t *testing.T) {
 			db1 := awa.NodeStatus{Node: awa.Node{ID: 1, Name: "db1", UID: "db1"}, Verdict: awa.Online,
 				Vitals: awa.Vitals{Disks: map[awa.HealthCode]string{test.code: "/var/log"}}}
 			st := awa.ClusterStatus{Agent: "db1", Leader: "db1", Voters: []string{"db1"}, Nodes: []awa.NodeStatus{db1}}
-			if !test.code.Derived() {
+			if !test.code.Has(awa.Derived) {
 				st.Health = []awa.Condition{test.code.Condition("db1")}
 			}
 			if test.health != "" {

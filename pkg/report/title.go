@@ -49,9 +49,9 @@ func (f finding) predicate() string {
 	case diagnosis.Flapping:
 		return "keeps " + diagnosis.GoingOffline
 	case diagnosis.Crashed:
-		return diagnosis.RebootedUnexpectedly
+		return awa.RebootedUnexpectedly
 	case diagnosis.LosesPackets:
-		return diagnosis.LosingPackets
+		return awa.LosingPackets
 	case diagnosis.RequestsFail:
 		return "some requests fail"
 	}

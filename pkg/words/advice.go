@@ -12,6 +12,26 @@ type Advice struct {
 	// Do is one or more imperative sentences, without the first capital letter and the last period. Each command is
 	// between backticks, and runs as it is.
 	Do string `json:"do"`
+	// Commands are those in Do, with their purposes. They are not sent, so only the agent that gives the advice has them.
+	Commands []Step `json:"-"`
+}
+
+// slot is the place of a command in the text that Advise takes.
+const slot = "{step}"
+
+// Advise returns the advice with a text like Advice.Do, in which each {step} stands for the next of the steps.
+func Advise(text string, steps ...Step) Advice { return Advice{}.And(text, steps...) }
+
+// And returns the advice with more text at its end. The arguments are those of Advise.
+func (a Advice) And(text string, steps ...Step) Advice {
+	for i, part := range strings.SplitN(text, slot, len(steps)+1) {
+		if i > 0 {
+			a.Do += commandMark + steps[i-1].Command + commandMark
+		}
+		a.Do += part
+	}
+	a.Commands = slices.Concat(a.Commands, steps)
+	return a
 }
 
 // commandMark is before and after each command in Advice.Do.
@@ -75,57 +95,30 @@ type Step struct {
 	Edits bool
 }
 
-// knownSteps has the purposes of the commands that advice has. Each Command is the start of a command line, and the first
-// match counts.
-var knownSteps = []Step{
-	{Command: "journalctl -u awa-agent", Purpose: "Read its agent's log"},
-	{Command: "journalctl -b -1", Purpose: "See what it logged last"},
-	{Command: "systemctl start", Purpose: "Start its agent"},
-	{Command: "systemctl restart", Purpose: "Restart its agent"},
-	{Command: "systemctl reload", Purpose: "Reload its agent"},
-	{Command: "timedatectl set-ntp", Purpose: "Turn on time sync"},
-	{Command: "check_awa", Purpose: "Show the details"},
-	{Command: "awa-agent doctor --notify", Purpose: "Test its notifications"},
-	{Command: "awa-agent doctor", Purpose: "Diagnose its agent"},
-	{Command: "awa-agent key new", Purpose: "Create a key"},
-	{Command: "awa-agent changes", Purpose: "Show the changes"},
-	{Command: "awa-agent node list", Purpose: "Show its node list"},
-	{Command: "awa-agent node add", Purpose: "Add the node", Edits: true},
-	{Command: "awa-agent node set --ping", Purpose: "Only if it has no SSH", Edits: true},
-	{Command: "awa-agent node set", Purpose: "Change the node", Edits: true},
-	{Command: "awa-agent node remove", Purpose: "Remove the node", Edits: true},
-	{Command: "awa-agent path accept", Purpose: "Only if closed on purpose", Edits: true},
-	{Command: "rm", Purpose: "Delete the file"},
-}
-
-// Steps returns the commands of the advice, in its order.
-func (a Advice) Steps() (all []Step) {
-	for _, part := range a.Parts() {
-		if !part.Command {
-			continue
-		}
-		step := Step{Purpose: "Run"} // a command from a newer version
-		line := strings.TrimPrefix(part.Text, "sudo ") + " "
-		if i := slices.IndexFunc(knownSteps, func(s Step) bool { return strings.HasPrefix(line, s.Command+" ") }); i >= 0 {
-			step = knownSteps[i]
-		}
-		step.On = a.On
-		step.Command = part.Text
-		all = append(all, step)
+// Steps returns the commands of the advice, in its order, each with the servers on which to run it.
+func (a Advice) Steps() []Step {
+	all := slices.Clone(a.Commands)
+	for i := range all {
+		all[i].On = a.On
 	}
 	return all
 }
 
-// RunInOrder returns the Advice.Do that consists of running commands.
-func RunInOrder(commands ...string) string {
-	return "run " + commandMark + strings.Join(commands, commandMark+", then "+commandMark) + commandMark
-}
-
 // IsOnlySteps reports whether the advice has no condition, alternative or manual work besides its Steps.
 func (a Advice) IsOnlySteps() bool {
-	var commands []string
-	for _, step := range a.Steps() {
-		commands = append(commands, step.Command)
+	if len(a.Commands) == 0 {
+		return false
 	}
-	return a.Do == RunInOrder(commands...)
+	onlySteps := "run " + slot + strings.Repeat(", then "+slot, len(a.Commands)-1)
+	return a.Do == Advise(onlySteps, a.Commands...).Do
+}
+
+// Map returns the advice with f applied to each of its texts.
+func (a Advice) Map(f func(string) string) Advice {
+	mapped := Advice{On: f(a.On), Do: f(a.Do)}
+	for _, step := range a.Commands {
+		step.Command = f(step.Command)
+		mapped.Commands = append(mapped.Commands, step)
+	}
+	return mapped
 }

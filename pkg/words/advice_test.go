@@ -5,19 +5,22 @@ import (
 	"testing"
 )
 
-func TestAdvice_Steps(t *testing.T) {
-	advice := Advice{On: "db1", Do: RunInOrder("sudo rm /tmp/a", "rmdir /tmp", "awa-agent node remove db1")}
-	want := []Step{
-		{Purpose: "Delete the file", On: "db1", Command: "sudo rm /tmp/a"},
-		{Purpose: "Run", On: "db1", Command: "rmdir /tmp"},
-		{Purpose: "Remove the node", On: "db1", Command: "awa-agent node remove db1", Edits: true},
+func TestAdvise(t *testing.T) {
+	remove := Step{Purpose: "Delete the file", Command: "rm '/tmp/{step}'"}
+	edit := Step{Purpose: "Remove the node", Command: "awa-agent node remove db1", Edits: true}
+	advice := Advise("run {step}", remove).And(", then {step}", edit)
+	advice.On = "db1"
+	if got := advice.String(); got != "On db1, run rm '/tmp/{step}', then awa-agent node remove db1" {
+		t.Errorf("the advice reads %q", got)
 	}
-	if got := advice.Steps(); !slices.Equal(got, want) || !advice.IsOnlySteps() {
+	remove.On = "db1"
+	edit.On = "db1"
+	if got, want := advice.Steps(), []Step{remove, edit}; !slices.Equal(got, want) || !advice.IsOnlySteps() {
 		t.Errorf("got %v, want only %v", got, want)
 	}
-	for _, do := range []string{"if this lasts, " + advice.Do, advice.Do + ", or wait", "free disk space"} {
-		if (Advice{Do: do}).IsOnlySteps() {
-			t.Errorf("%q says more than its steps", do)
+	for _, more := range []Advice{Advise("if this lasts, run {step}", edit), advice.And(", or wait"), Advise("wait")} {
+		if more.IsOnlySteps() {
+			t.Errorf("%q says more than its steps", more)
 		}
 	}
 }

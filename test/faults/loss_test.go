@@ -335,5 +335,5 @@ func (a answer) node(name string) nodeAnswer {
 
 // isAboutLoss reports whether the title of a message is about packet loss.
 func (m message) isAboutLoss() bool {
-	return strings.Contains(m.title, diagnosis.LosingPackets) || strings.Contains(m.title, "being lost")
+	return strings.Contains(m.title, awa.LosingPackets) || strings.Contains(m.title, "being lost")
 }

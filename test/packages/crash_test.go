@@ -11,13 +11,13 @@ import (
 	"strings"
 	"testing"
 
-	"are-we-alive/pkg/diagnosis"
+	"are-we-alive/pkg/awa"
 	"are-we-alive/test/support/say"
 	"are-we-alive/test/support/testaid"
 )
 
 // crashWords are in every output about a crashed server.
-const crashWords = diagnosis.RebootedUnexpectedly
+const crashWords = awa.RebootedUnexpectedly
 
 // checkKilledAgent kills an agent, which systemd restarts.
 func checkKilledAgent(w *witness, watcher, victim *machine) {

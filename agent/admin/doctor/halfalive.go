@@ -16,7 +16,7 @@ func derivedCodes(_ context.Context, e *exam) (found []Finding) {
 	st := e.status()
 	isOwn := func(n awa.Node) bool { return n.Key() == awa.NameKey(st.Agent) }
 	own := slices.DeleteFunc(diagnosis.Diagnose(st, time.Now()), func(f diagnosis.Finding) bool {
-		return !f.Code.Derived() || f.Maintained || !slices.ContainsFunc(f.Concerned(), isOwn)
+		return !f.Code.Has(awa.Derived) || f.Maintained || !slices.ContainsFunc(f.Concerned(), isOwn)
 	})
 	for _, f := range diagnosis.Group(own, nil) {
 		text := fmt.Sprintf("%s (%s): %s", f.Headline(), f.Code, f.Why())

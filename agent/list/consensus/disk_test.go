@@ -25,7 +25,7 @@ func TestDisk(t *testing.T) {
 	var log testaid.Log
 	room := error(syscall.ENOSPC)
 	d := newDisk(func() error { return room }, func() time.Duration { return 0 }, slog.New(slog.NewTextHandler(&log, nil)))
-	if d.Failed(nil) || d.Failed(syscall.EIO) || d.Condition() != (awa.Condition{}) || d.probe() {
+	if d.Failed(nil) || d.Failed(syscall.EIO) || d.Condition().Code != "" || d.probe() {
 		t.Errorf("an error that room does not mend became %+v", d.Condition())
 	}
 	for _, test := range []struct {
@@ -48,7 +48,7 @@ func TestDisk(t *testing.T) {
 		t.Error("there is room on a full disk")
 	}
 	room = nil
-	if !d.probe() || d.Condition() != (awa.Condition{}) || d.probe() {
+	if !d.probe() || d.Condition().Code != "" || d.probe() {
 		t.Errorf("with room again it says %+v", d.Condition())
 	}
 	if s := log.String(); strings.Count(s, "level=ERROR") != 1 || strings.Count(s, "the disk is writable again") != 1 {

@@ -25,7 +25,7 @@ func (r *Replica) ownName() string {
 func (r *Replica) notRegisteredCondition(err error) awa.Condition {
 	name := r.ownName()
 	return awa.NewCondition(awa.Unlisted, name, fmt.Sprintf("%s is not on the list yet: %v", name, err),
-		"if this lasts, run `journalctl -u awa-agent -e`")
+		"if this lasts, run {step}", awa.ReadLog)
 }
 
 // removedCondition is the condition of an agent whose node was removed from the list. by is who removed it and at is
@@ -33,22 +33,25 @@ func (r *Replica) notRegisteredCondition(err error) awa.Condition {
 func removedCondition(want awa.Node, by, at string) awa.Condition {
 	detail := fmt.Sprintf("%s was removed from the list by %s at %s", want.Name, cmp.Or(by, "somebody"),
 		cmp.Or(at, "an unknown time"))
-	do := fmt.Sprintf("stop the agent, or run `awa-agent node add %s %s %s`", want.Name, want.Host, want.Port)
-	return awa.NewCondition(awa.Unlisted, want.Name, detail, do)
+	return awa.NewCondition(awa.Unlisted, want.Name, detail, "stop the agent, or run {step}",
+		addNode(want.Name, want.Host, want.Port.String()))
+}
+
+func addNode(name, host, port string) words.Step {
+	return words.Step{Purpose: "Add the node", Command: "awa-agent node add " + name + " " + host + " " + port, Edits: true}
 }
 
 // renamedCondition is the condition of an agent whose entry has the previous name of its server.
 func renamedCondition(entry, want awa.Node) awa.Condition {
 	return awa.NewCondition(awa.OtherName, entry.Name,
 		fmt.Sprintf("the host name of %s is now %s", entry.Name, want.Name),
-		fmt.Sprintf("run `awa-agent node set %s --name %s`", entry.Name, want.Name))
+		"run {step}", awa.SetNode(entry.Name+" --name "+want.Name))
 }
 
 // listedElsewhereCondition is the condition of an agent whose entry was changed to an address at which it doesn't answer.
 func listedElsewhereCondition(entry, want awa.Node) awa.Condition {
-	do := fmt.Sprintf("restart the agent, or run `awa-agent node set %s --host %s --port %s`", entry.Name, want.Host,
-		want.Port)
-	return awa.NewCondition(awa.NotReached, entry.Name, otherAddressText(entry, want), do)
+	move := awa.SetNode(fmt.Sprintf("%s --host %s --port %s", entry.Name, want.Host, want.Port))
+	return awa.NewCondition(awa.NotReached, entry.Name, otherAddressText(entry, want), "restart the agent, or run {step}", move)
 }
 
 // awaitsMoveCondition is the condition of an agent that may not register its new address yet.
@@ -109,11 +112,13 @@ func twoClaimsText(n awa.Node, other string) string {
 func (r *Replica) unlistedCondition(name, at string, namesake awa.Node) awa.Condition {
 	const notListed = " has the cluster key but is not on the list"
 	var detail, do string
+	var steps []words.Step
 	who := name + " at " + at
 	switch {
 	case namesake.UID != "" && namesake.Addr() == at:
 		detail = who + " replaces node " + namesake.Name + " as soon as the node list can be changed"
-		do = "if this lasts, run `awa-agent doctor` to see why it can't be changed"
+		do = "if this lasts, run {step} to see why it can't be changed"
+		steps = append(steps, awa.RunDoctor)
 	case namesake.UID != "":
 		detail = fmt.Sprintf("the new agent at %s can't be %s: the server at %s has that name", at, name, namesake.Addr())
 		do = "if it replaces that server, run awa-agent join there again with --take-over. Otherwise give it another my_name"
@@ -126,9 +131,10 @@ func (r *Replica) unlistedCondition(name, at string, namesake awa.Node) awa.Cond
 	default:
 		host, port, _ := net.SplitHostPort(at)
 		detail = who + notListed
-		do = fmt.Sprintf("stop the agent of %s, or run `awa-agent node add %[1]s %s %s`", name, host, port)
+		do = "stop the agent of " + name + ", or run {step}"
+		steps = append(steps, addNode(name, host, port))
 	}
-	return awa.NewCondition(awa.Unlisted, "", detail, do)
+	return awa.NewCondition(awa.Unlisted, "", detail, do, steps...)
 }
 
 // otherListCondition is the condition of an unlisted agent whose list conflicts with ours, or the zero Condition.
@@ -141,11 +147,10 @@ func (r *Replica) otherListCondition(l peerList) awa.Condition {
 		return awa.NewCondition(code, "", detail, r.historyAdvice(l.history))
 	case awa.OtherCluster:
 		return awa.NewCondition(code, "", name+" belongs to another cluster",
-			"compare `awa-agent node list` with the list of "+name+". Stop the wrong agent, move its data directory "+
-				"away and start it with join, or remove the address from its list")
+			"compare {step} with the list of "+name+". Stop the wrong agent, move its data directory "+
+				"away and start it with join, or remove the address from its list", awa.ListNodes)
 	case awa.Diverged:
-		usual := code.Condition(name)
-		return awa.NewCondition(code, "", usual.Detail, usual.Do)
+		return code.ConditionWith("", code.Condition(name).Detail)
 	}
 	return awa.Condition{}
 }
@@ -206,7 +211,7 @@ func (r *Replica) switchingCondition(code awa.HealthCode, format string, args ..
 // for the switch.
 func switchFailedCondition(why awa.Condition, err error) awa.Condition {
 	return awa.NewCondition(why.Code, why.Agent, fmt.Sprintf("%s, and the switch failed: %v", why.Detail, err),
-		"if this lasts, run `journalctl -u awa-agent -e`")
+		"if this lasts, run {step}", awa.ReadLog)
 }
 
 // damagedCondition is the condition of this agent after a read of its list has found damage.

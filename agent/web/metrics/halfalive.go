@@ -11,7 +11,7 @@ import (
 // derivedFindings returns the findings with a derived health code that maintenance doesn't silence.
 func derivedFindings(findings []diagnosis.Finding) (all []diagnosis.Finding) {
 	for _, f := range findings {
-		if f.Code.Derived() && !f.Maintained {
+		if f.Code.Has(awa.Derived) && !f.Maintained {
 			all = append(all, f)
 		}
 	}
