@@ -148,6 +148,8 @@ func TestParseTimeout(t *testing.T) {
 		".25":     {want: 250 * time.Millisecond},
 		"500ms":   {want: 500 * time.Millisecond},
 		"1m30s":   {want: 90 * time.Second},
+		"1d":      {want: 24 * time.Hour},
+		"1d12h":   {err: "1d12h is not from 0.1 to 86400 seconds"},
 		"86400":   {want: 24 * time.Hour},
 		"0":       {err: "0 is not from 0.1 to 86400 seconds"},
 		"0.099":   {err: "0.099 is not from 0.1 to 86400 seconds"},

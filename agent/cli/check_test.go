@@ -38,7 +38,7 @@ func TestCheckAdd(t *testing.T) {
 		"arguments": {[]string{"--", "echo", "/et*", "--timeout", "", "--", "-h", "https://u:p@a.example/?b&c"},
 			`{"args": ["echo", "/et*", "--timeout", "", "--", "-h", "https://u:p@a.example/?b&c"]}`,
 			"ok: /et* --timeout  -- -h https://u:p@a.example/?b&c"},
-		"days": {[]string{"true", "--interval", "1d", "--timeout", "1d"},
+		"days": {[]string{"true", "--interval", "1d", "--timeout", "0d24h"},
 			`{"command": "true", "interval": "24h", "timeout": "24h"}`, "ok"},
 		"it fails": {[]string{"sh -c 'echo full; exit 2'"}, `"sh -c 'echo full; exit 2'"`, "critical: full"},
 	} {

@@ -132,8 +132,8 @@ func TestNodeMaintain_clock(t *testing.T) {
 
 func TestNodeMaintain_for(t *testing.T) {
 	for text, want := range map[string]time.Duration{
-		"30m": 30 * time.Minute, "1h30m": 90 * time.Minute, "7d": 7 * 24 * time.Hour,
-		"7": 0, "1d12h": 0, "-1d": 0, "d": 0, "tomorrow": 0,
+		"30m": 30 * time.Minute, "1h30m": 90 * time.Minute, "7d": 7 * 24 * time.Hour, "1d12h": 36 * time.Hour,
+		"7": 0, "-1d": 0, "d": 0, "tomorrow": 0,
 	} {
 		parser := newParser()
 		_, err := parser.Parse([]string{"node", "maintain", "n1", "--for=" + text})

@@ -94,7 +94,7 @@ func TestJoin_ephemeral(t *testing.T) {
 		join.Ephemeral = wrong
 		b.wantRefusal(join, want)
 	}
-	join.Ephemeral = "30d"
+	join.Ephemeral = "29d24h"
 	b.mustRun("", join)
 	first.wantNode("desk3", "(ephemeral: 720h0m0s*)")
 

@@ -26,7 +26,7 @@ func TestConfig_precedence(t *testing.T) {
 		"flag over file":     {file: `"watch": "6s"`, flags: "--watch=8s", want: "watch=8s"},
 		"flag over both":     {file: `"watch": "6s"`, variable: "AWA_WATCH=7s", flags: "--watch=8s", want: "watch=8s"},
 		"each key by itself": {file: `"watch": "6s", "my_name": "a"`, variable: "AWA_MY_NAME=b", want: "watch=6s name=b"},
-		"days":               {file: `"ephemeral": "1d"`, want: "ephemeral=24h0m0s"},
+		"days":               {file: `"ephemeral": "1d12h"`, want: "ephemeral=36h0m0s"},
 		"port as a number":   {file: `"my_port": 7`, want: "port=7"},
 		"true in the file":   {file: `"first": true`, want: "first=true"},
 		"false variable":     {file: `"first": true`, variable: "AWA_FIRST=false", want: "first=false"},

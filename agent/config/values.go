@@ -9,14 +9,13 @@ import (
 	"os"
 	"reflect"
 	"slices"
-	"strconv"
 	"strings"
-	"time"
 
 	"github.com/alecthomas/kong"
 	"github.com/goccy/go-json"
 
 	"are-we-alive/agent/checks"
+	"are-we-alive/pkg/words"
 )
 
 // Key returns a flag's main key in the configuration file, or "" if the file can't set it. See also spellings.
@@ -187,36 +186,18 @@ func WithVars(vars kong.Vars) kong.Option {
 	return kong.OptionFunc(func(k *kong.Kong) error { return errors.Join(others.Apply(k), insertTexts.Apply(k)) })
 }
 
-// readSpan reads a flag of type span: a duration, or whole days such as 7d.
+// readSpan reads a flag of type span, which is a duration that can have days.
 func readSpan(ctx *kong.DecodeContext, target reflect.Value) error {
 	var text string
 	if err := ctx.Scan.PopValueInto("time", &text); err != nil {
 		return err
 	}
-	d, err := time.ParseDuration(text)
-	if n, ok := WholeDays(text); ok {
-		d, err = time.Duration(n)*24*time.Hour, nil
-	}
+	d, err := words.ParseDuration(text)
 	if err != nil {
-		return fmt.Errorf("%q is not a time: use one such as 30m, 2h or 7d", text)
+		return err
 	}
 	reflect.Indirect(target).SetInt(int64(d))
 	return nil
-}
-
-// WholeDays reads a number of days such as 7d.
-func WholeDays(s string) (n int, ok bool) {
-	digits, ok := strings.CutSuffix(s, "d")
-	days, err := strconv.ParseUint(digits, 10, 16)
-	return int(days), ok && err == nil
-}
-
-// DaysInHours returns a number of days such as 3d in hours, 72h, and any other text as it is.
-func DaysInHours(s string) string {
-	if days, ok := WholeDays(s); ok {
-		return fmt.Sprintf("%dh", 24*days)
-	}
-	return s
 }
 
 // KeyPath returns *named if it is set, otherwise usual if that file exists, otherwise "". An unreadable file counts as

@@ -37,7 +37,7 @@ func (h *handler) events(r *request) error {
 
 // timeOf returns the time in a parameter's value, which can also be a duration before now. It is zero for "".
 func (r *request) timeOf(name, s string) time.Time {
-	if ago, err := time.ParseDuration(s); err == nil && ago >= 0 {
+	if ago, err := words.ParseDuration(s); err == nil && ago >= 0 {
 		return time.Now().Add(-ago)
 	}
 	at, err := time.Parse(time.RFC3339, s)

@@ -3,10 +3,40 @@ package words
 import (
 	"fmt"
 	"strconv"
+	"strings"
 	"time"
 )
 
 const day = 24 * time.Hour
+
+// ParseDuration reads a duration that a user has typed. It accepts Go's spelling, which whole days can precede: "90s",
+// "1h30m", "7d", "1d12h". A day has 24 hours. The caller checks the range, because "-5s" is a duration too.
+func ParseDuration(s string) (time.Duration, error) {
+	inHours := s
+	if digits, rest, hasDays := strings.Cut(s, "d"); hasDays {
+		if days, err := strconv.ParseUint(digits, 10, 32); err == nil {
+			inHours = fmt.Sprintf("%dh%s", 24*days, rest)
+		}
+	}
+	d, err := time.ParseDuration(inHours) // it refuses an overflow, a sign after the days, and any "d" that is left
+	if err != nil {
+		return 0, fmt.Errorf("%q is not a time: use one such as 30m, 2h or 7d", Clip(s))
+	}
+	return d, nil
+}
+
+// WithoutDays rewrites a duration that has days, such as "1d12h" to "36h", and returns any other text as it is. Files,
+// the node list and requests get this spelling, because the last release reads no other.
+func WithoutDays(s string) string {
+	d, err := ParseDuration(s)
+	switch {
+	case err != nil || !strings.Contains(s, "d"):
+		return s
+	case d%time.Hour == 0:
+		return fmt.Sprintf("%dh", d/time.Hour)
+	}
+	return d.String()
+}
 
 // Duration spells a duration for people, in at most two units: "500 ms", "1.5 s", "1 min 30 s", "4 h", "3 d 4 h". It
 // drops what is smaller than the second unit, or than a millisecond. Days start at 48 h, as in Ago, which has only

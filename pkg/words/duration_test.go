@@ -44,3 +44,31 @@ func TestAgo(t *testing.T) {
 		}
 	}
 }
+
+func TestParseDuration(t *testing.T) {
+	for text, want := range map[string]time.Duration{
+		"0": 0, "0d": 0, "-5s": -5 * time.Second, "1.5h": 90 * time.Minute, "7d": 168 * time.Hour, "1d12h": 36 * time.Hour,
+		"1d500ms": 24*time.Hour + time.Second/2, "106751d23h": 2562047 * time.Hour,
+	} {
+		if got, err := words.ParseDuration(text); got != want || err != nil {
+			t.Errorf("%q is %v (%v), want %v", text, got, err, want)
+		}
+	}
+	for _, text := range []string{"", "7", "d", "d12h", "1.5d", "-1d", "+1d", "1d12", "1d0", "1d-1h", "1d+1h", "1d1d", "1h1d",
+		"1d 1h", "1day", "106752d", "106751d24h", "4294967295d", "768614336404564651d"} {
+		want := `"` + text + `" is not a time: use one such as 30m, 2h or 7d`
+		if got, err := words.ParseDuration(text); err == nil || err.Error() != want {
+			t.Errorf("%q is %v (%v), want a refusal", text, got, err)
+		}
+	}
+}
+
+func TestWithoutDays(t *testing.T) {
+	for text, want := range map[string]string{
+		"3d": "72h", "1d12h": "36h", "1d30m": "24h30m0s", "120m": "120m", "1d12": "1d12", "never": "never", "": "",
+	} {
+		if got := words.WithoutDays(text); got != want {
+			t.Errorf("%q is %q, want %q", text, got, want)
+		}
+	}
+}

@@ -6,8 +6,8 @@ import (
 	"strconv"
 	"time"
 
-	"are-we-alive/agent/config"
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/words"
 )
 
 // keyEphemeral is the configuration key that makes a node temporary.
@@ -22,7 +22,7 @@ func (s *Server) SetEphemeral(value string) error {
 		return fmt.Errorf("--ephemeral never is the default: to make a temporary node permanent, remove ephemeral from %s "+
 			"and restart its agent", s.ConfigFile)
 	}
-	if awa.CheckEphemeral(config.DaysInHours(value)) != nil {
+	if awa.CheckEphemeral(words.WithoutDays(value)) != nil {
 		return fmt.Errorf("--%w", awa.CheckEphemeral(value))
 	}
 	old := s.file.Text(keyEphemeral)
@@ -32,7 +32,7 @@ func (s *Server) SetEphemeral(value string) error {
 	case !s.maySet(keyEphemeral):
 		return fmt.Errorf("%s has a different ephemeral, %s: change it there", s.ConfigFile, old)
 	}
-	s.set(setting{keyEphemeral, strconv.Quote(value)})
+	s.set(setting{keyEphemeral, strconv.Quote(words.WithoutDays(value))})
 	return nil
 }
 
@@ -44,6 +44,6 @@ func (s *Server) ephemeralNeedsRestart() bool {
 
 // durationOf returns the value of a time such as 72h or 3d, or 0 if it is invalid.
 func durationOf(text string) time.Duration {
-	d, _ := time.ParseDuration(config.DaysInHours(text))
+	d, _ := words.ParseDuration(text)
 	return d
 }

@@ -277,7 +277,7 @@ func readSeverity(value json.RawMessage) (criticalOnly bool, err error) {
 func readDuration(key string, value json.RawMessage, least, most time.Duration) (time.Duration, error) {
 	var text string
 	jsonErr := json.Unmarshal(value, &text)
-	d, parseErr := time.ParseDuration(text)
+	d, parseErr := words.ParseDuration(text)
 	isInRange := least <= d && d <= most
 	isAllowed := d == 0 || isInRange
 	if jsonErr != nil || parseErr != nil || !isAllowed {
