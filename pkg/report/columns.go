@@ -86,9 +86,6 @@ func (w widths) lineWidth() int {
 	return max(0, total-len(gap))
 }
 
-// Cut truncates s to a width in terminal columns, and marks the cut with "…".
-func Cut(s string, columns int) string { return words.Cut(s, columns) }
-
 // responseCell returns how long a website took to answer, "2.1 s". It returns "" without an answer, and for other rows.
 func responseCell(row Row) string {
 	web := webOf(&row.NodeStatus)

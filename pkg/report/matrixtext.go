@@ -179,8 +179,8 @@ func (rows textRows) cutNames(terminal int) textRows {
 	widths := rows.widths()
 	room := max(minName, (terminal-rows.width()+widths[0]+widths[1])/2)
 	for _, row := range rows {
-		row[0].text = Cut(row[0].text, room)
-		row[1].text = Cut(row[1].text, room)
+		row[0].text = words.CutColumns(row[0].text, room)
+		row[1].text = words.CutColumns(row[1].text, room)
 	}
 	return rows
 }

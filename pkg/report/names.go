@@ -8,7 +8,9 @@ import (
 )
 
 // nodeName is a node's name as it is in a text.
-func nodeName(name string) string { return cmp.Or(clip(plain(name), awa.MaxName), "?") }
+func nodeName(name string) string {
+	return cmp.Or(words.CutBytes(plain(name), awa.MaxName, "..."), "?")
+}
 
 // namesText names nodes in about room bytes: "n1-n9, n12 and 7 more".
 func namesText(nodes []awa.NodeStatus, room int) string { return joinNames(namesOf(nodes), room) }

@@ -47,7 +47,7 @@ func (t *table) firstRows(rows []Row, n int) screenful {
 	columns, hidden := t.layOut(rows[:n])
 	part.rows(rows[:n], columns)
 	if n < len(rows) {
-		part.addLine(t.paint(bright, Cut(leftOut(rows[n:]), cmp.Or(t.o.Width, math.MaxInt))))
+		part.addLine(t.paint(bright, words.CutColumns(leftOut(rows[n:]), cmp.Or(t.o.Width, math.MaxInt))))
 	}
 	last := table{o: t.o}
 	last.addSentence("", t.hint(countNodes(rows), n, hidden))

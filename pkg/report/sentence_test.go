@@ -4,6 +4,8 @@ import (
 	"strings"
 	"testing"
 	"unicode/utf8"
+
+	"are-we-alive/pkg/words"
 )
 
 func TestForPlugin(t *testing.T) {
@@ -32,28 +34,6 @@ func TestForPlugin(t *testing.T) {
 	}
 }
 
-func TestClip(t *testing.T) {
-	tests := map[string]struct {
-		in   string
-		n    int
-		want string
-	}{
-		"short":              {"abc", 5, "abc"},
-		"just fits":          {"abcde", 5, "abcde"},
-		"cut":                {"abcdef", 5, "ab..."},
-		"between characters": {"aüüüü", 6, "aü..."},
-		"inside one":         {"aüüüü", 7, "aü..."},
-		"no UTF-8":           {"\x80\x80\x80\x80\x80\x80", 5, "..."},
-	}
-	for name, test := range tests {
-		t.Run(name, func(t *testing.T) {
-			if got := clip(test.in, test.n); got != test.want {
-				t.Errorf("%q cut to %d is %q, want %q", test.in, test.n, got, test.want)
-			}
-		})
-	}
-}
-
 func FuzzPlain(f *testing.F) {
 	for _, s := range []string{"", "plain", "a|b", "\x00\n\r\t\x1b[0m", "'\"`$(x)\\;<>&", "\xff\xc3\x28",
 		"\u2028\u202e\ufeff", "ü漢√", " x ", "\u00a0"} {
@@ -66,7 +46,7 @@ func FuzzPlain(f *testing.F) {
 			t.Errorf("%q became %q, and that %q", s, got, again)
 		}
 		n = 3 + n&0xff
-		cut := clip(got, n)
+		cut := words.CutBytes(got, n, "...")
 		if len(cut) > n || !utf8.ValidString(cut) {
 			t.Errorf("%q cut to %d bytes is %q", got, n, cut)
 		}

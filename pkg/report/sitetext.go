@@ -22,7 +22,7 @@ const (
 )
 
 func (t *table) siteTitle(s sites.Site) string {
-	return Cut(cmp.Or(t.spell(plain(s.Title())), "?"), maxSiteColumns)
+	return words.CutColumns(cmp.Or(t.spell(plain(s.Title())), "?"), maxSiteColumns)
 }
 
 // addRowsBySite adds the matrix of agents, with each site's name above its columns and above its rows.
@@ -43,7 +43,7 @@ func (t *table) addRowsBySite(rows textRows, layout sites.Layout) {
 		for _, width := range widths[next:end] {
 			room += width + len(gap)
 		}
-		head := Cut(t.siteTitle(site), room-len(gap))
+		head := words.CutColumns(t.siteTitle(site), room-len(gap))
 		heads += head + strings.Repeat(" ", room-words.Width(head))
 		body = append(body, t.siteTitle(site)+":")
 		body = append(body, lines[next:end]...)

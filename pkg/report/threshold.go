@@ -6,6 +6,8 @@ import (
 	"math"
 	"strconv"
 	"strings"
+
+	"are-we-alive/pkg/words"
 )
 
 // MaxRange limits the input of ParseThreshold, in bytes, because the range is repeated in the plugin's line.
@@ -40,7 +42,7 @@ func ParseThreshold(s string) (Threshold, error) { return parseRange(s, parseBou
 // parseRange reads a range whose bounds parseBound reads. forms has examples for an error.
 func parseRange(s string, parseBound func(string) (bound, error), forms string) (Threshold, error) {
 	bad := func(why string) (Threshold, error) {
-		return Threshold{}, fmt.Errorf("%q is not a range: %s", clip(s, MaxRange), why)
+		return Threshold{}, fmt.Errorf("%q is not a range: %s", words.CutBytes(s, MaxRange, "..."), why)
 	}
 	if len(s) > MaxRange {
 		return bad(fmt.Sprintf("it is longer than %d characters", MaxRange))

@@ -33,18 +33,6 @@ func runeWidth(r rune) int {
 	return 1
 }
 
-// Cut truncates s to a width in terminal columns, and marks the cut with "…".
-func Cut(s string, columns int) string {
-	const mark = "…"
-	if Width(s) <= columns {
-		return s
-	}
-	if columns < 1 {
-		return ""
-	}
-	return strings.TrimRight(s[:fittingBytes(s, columns-1)], " ,(") + mark
-}
-
 // fittingBytes returns the length in bytes of the longest start of s that fits into columns.
 func fittingBytes(s string, columns int) int {
 	for i, r := range s {
