@@ -29,10 +29,10 @@ type Check struct {
 func Checks(n awa.NodeStatus) []Check {
 	all := each(n.Checks, func(result awa.CheckResult) Check {
 		c := Check{CheckResult: result, Severity: State(result.State.Number())}
-		c.Text = printable(c.Text)
+		c.Text = words.OneLine(c.Text)
 		switch {
 		case c.State != awa.CheckOK:
-			c.Status = words.Capitalize(printable(string(c.State)))
+			c.Status = words.Capitalize(words.OneLine(string(c.State)))
 		case c.Flapping > 0:
 			c.Status = "Flapping"
 			c.Severity = Warning
@@ -63,7 +63,7 @@ func (t *table) glance(r Result, below []string) {
 // checks adds a row for each local check of a node.
 func (t *table) checks(r Result, n awa.NodeStatus) {
 	t.grid([]string{"Check", "State", "Since", "Output"}, each(Checks(n), func(c Check) gridRow {
-		row := gridRow{cells: []string{printable(c.Name), c.Status, "-", cmp.Or(c.Text, "-")}, painted: 1}
+		row := gridRow{cells: []string{words.OneLine(c.Name), c.Status, "-", cmp.Or(c.Text, "-")}, painted: 1}
 		if c.Since != 0 {
 			row.cells[2] = r.ago(time.Unix(c.Since, 0))
 		}
@@ -80,7 +80,7 @@ func (t *table) history(r Result, g Glance) {
 	h := g.History
 	switch {
 	case g.Err != nil:
-		t.addSentence("", "No history from "+r.queriedAgent()+": "+words.Shorten(printable(g.Err.Error()), maxOnlyWhy))
+		t.addSentence("", "No history from "+r.queriedAgent()+": "+words.Shorten(words.OneLine(g.Err.Error()), maxOnlyWhy))
 		return
 	case h.Begins.IsZero():
 		t.addSentence("", "No history yet")
@@ -112,7 +112,7 @@ func (r Result) outageRow(o awa.Outage) gridRow {
 		lasted += " so far"
 	}
 	began := o.From.In(r.at.Location()).Format("2 Jan 15:04")
-	row := gridRow{cells: []string{began, lasted, words.Capitalize(printable(string(o.Kind))), printable(o.Text())}, painted: 2}
+	row := gridRow{cells: []string{began, lasted, words.Capitalize(words.OneLine(string(o.Kind))), words.OneLine(o.Text())}, painted: 2}
 	if o.Kind == awa.OutageUnplanned {
 		row.color = red
 	}

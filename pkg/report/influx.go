@@ -13,6 +13,7 @@ import (
 	"github.com/influxdata/line-protocol/v2/lineprotocol"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/words"
 )
 
 // Influx writes the result as Influx line protocol: one awa_cluster line, an awa_health line for each active health
@@ -146,7 +147,7 @@ func optional[T any, V fieldType](name, help string, value func(*Result, T) (V, 
 func encodeValue[V fieldType](value V) (encoded lineprotocol.Value, kind string) {
 	switch v := any(value).(type) {
 	case string:
-		return lineprotocol.MustNewValue(printable(v)), "string"
+		return lineprotocol.MustNewValue(words.OneLine(v)), "string"
 	case bool: // as a number, because most readers can't add booleans up
 		if v {
 			return lineprotocol.IntValue(1), "1 or 0"
@@ -196,7 +197,7 @@ func collectTags[T any](tags map[string]string, r *Result, columns []column[T], 
 
 func (e *encoder) addTags(tags map[string]string) {
 	for _, key := range slices.Sorted(maps.Keys(tags)) { // as the format wants them
-		value, escapes := strings.CutSuffix(printable(tags[key]), `\`)
+		value, escapes := strings.CutSuffix(words.OneLine(tags[key]), `\`)
 		if escapes {
 			value += "?" // a tag can't end with a backslash
 		}

@@ -50,7 +50,7 @@ func FuzzPlain(f *testing.F) {
 		if len(cut) > n || !utf8.ValidString(cut) {
 			t.Errorf("%q cut to %d bytes is %q", got, n, cut)
 		}
-		if p := printable(s); !utf8.ValidString(p) || strings.ContainsAny(p, "\n\r\t\x00\x7f") {
+		if p := words.OneLine(s); !utf8.ValidString(p) || strings.ContainsAny(p, "\n\r\t\x00\x7f") {
 			t.Errorf("%q became %q", s, p)
 		}
 	})

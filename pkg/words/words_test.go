@@ -65,3 +65,9 @@ func TestClip(t *testing.T) {
 		}
 	}
 }
+
+func TestOneLine(t *testing.T) {
+	if got := words.OneLine("a\nb\t\x1b[0m\xff\u202eü"); got != "a b ?[0m??ü" {
+		t.Errorf("got %q", got)
+	}
+}
