@@ -38,18 +38,6 @@ func TestEventTable_keepsItsColumns(t *testing.T) {
 	}
 }
 
-func TestSpanText(t *testing.T) {
-	for d, want := range map[time.Duration]string{
-		0: "", time.Millisecond: "100 ms", 320 * time.Millisecond: "300 ms", 9960 * time.Millisecond: "10 s",
-		59*time.Second + 900*time.Millisecond: "59 s",
-		4*time.Minute + 12*time.Second:        "4 min 12 s", 3 * time.Hour: "3 h", 51*time.Hour + 59*time.Minute: "2 d 3 h",
-	} {
-		if got := spanText(d); got != want {
-			t.Errorf("%v is %q, want %q", d, got, want)
-		}
-	}
-}
-
 func TestPercent(t *testing.T) {
 	for want, s := range map[string]awa.Uptime{
 		"-": {}, "100.000 %": {Online: 5, Watched: 5}, "0.000 %": {Watched: 5}, "50.000 %": {Online: 1, Watched: 2},

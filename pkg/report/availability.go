@@ -8,8 +8,6 @@ import (
 	"are-we-alive/pkg/words"
 )
 
-const day = 24 * time.Hour
-
 // Availability is the share of a period in which a node was online, formatted for display.
 type Availability struct {
 	Period  string // "7 days"
@@ -24,7 +22,7 @@ func Availabilities(uptimes [len(awa.HistorySpans)]awa.Uptime, age time.Duration
 		return nil
 	}
 	for i, span := range awa.HistorySpans {
-		a := Availability{Period: PeriodText(min(span, age)), Percent: "not measured"}
+		a := Availability{Period: words.Period(min(span, age)), Percent: "not measured"}
 		uptime, bound := uptimes[i], ""
 		if isOwn {
 			uptime, bound = OwnUptime(uptime, Unwatched(uptime, min(span, age)))
@@ -69,22 +67,5 @@ func SeenBy(agent string, unwatched time.Duration) string {
 	if unwatched == 0 {
 		return "as seen by " + agent
 	}
-	return "as seen by " + agent + ", which didn't watch it for " + LastedText(unwatched)
-}
-
-// PeriodText formats a period of an hour or more in whole words: "24 hours", "7 days".
-func PeriodText(d time.Duration) string {
-	if d < 2*day {
-		return words.Count(int(d/time.Hour), "hour")
-	}
-	return words.Count(int(d.Round(day)/day), "day")
-}
-
-// LastedText formats a duration in up to two units: "55 s", "23 min", "1 h 12 min", "3 d 4 h".
-func LastedText(d time.Duration) string {
-	d = max(d, time.Second).Round(time.Second)
-	if d >= time.Minute {
-		d = d.Truncate(time.Minute)
-	}
-	return words.Duration(d)
+	return "as seen by " + agent + ", which didn't watch it for " + words.Lasted(unwatched)
 }

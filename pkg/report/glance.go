@@ -107,7 +107,7 @@ func (t *table) history(r Result, g Glance) {
 func EventsCommand(node string) string { return "awa-agent events --node " + node }
 
 func (r Result) outageRow(o awa.Outage) gridRow {
-	lasted := LastedText(time.Duration(o.Lasted))
+	lasted := words.Lasted(time.Duration(o.Lasted))
 	if o.Ongoing {
 		lasted += " so far"
 	}

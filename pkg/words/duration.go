@@ -80,3 +80,48 @@ func Ago(d time.Duration) string {
 	}
 	return fmt.Sprintf("%d d", int(d.Hours()/24))
 }
+
+// Lasted formats how long something lasted, in whole minutes from a minute on: "55 s", "23 min", "1 h 12 min", "3 d 4 h".
+func Lasted(d time.Duration) string {
+	d = max(d, time.Second).Round(time.Second)
+	if d >= time.Minute {
+		d = d.Truncate(time.Minute)
+	}
+	return Duration(d)
+}
+
+// LastedExactly is like Lasted, but keeps the seconds for a table of events: "4 min 12 s", "3.5 s". It returns "" if d
+// is unknown (0).
+func LastedExactly(d time.Duration) string {
+	const step = 100 * time.Millisecond
+	switch {
+	case d <= 0:
+		return ""
+	case d < 10*time.Second:
+		return Duration(max(step, d.Round(step)))
+	}
+	return Duration(d.Truncate(time.Second))
+}
+
+// Period formats the period that a figure covers, in whole words: "5 minutes", "24 hours", "7 days".
+func Period(d time.Duration) string {
+	switch {
+	case d < time.Hour:
+		return Count(max(1, int(d/time.Minute)), "minute")
+	case d < 2*day:
+		return Count(int(d/time.Hour), "hour")
+	}
+	return Count(int(d.Round(day)/day), "day")
+}
+
+// Latency formats a round trip or a response time with two or three digits: "0.2 ms", "12 ms", "1.2 s".
+func Latency(d time.Duration) string {
+	ms := float64(d) / float64(time.Millisecond)
+	switch {
+	case ms < 9.95:
+		return strconv.FormatFloat(ms, 'f', 1, 64) + " ms"
+	case ms < 999.5:
+		return strconv.FormatFloat(ms, 'f', 0, 64) + " ms"
+	}
+	return strconv.FormatFloat(d.Seconds(), 'f', 1, 64) + " s"
+}

@@ -72,3 +72,26 @@ func TestWithoutDays(t *testing.T) {
 		}
 	}
 }
+
+func TestLastedExactly(t *testing.T) {
+	for d, want := range map[time.Duration]string{
+		0: "", time.Millisecond: "100 ms", 320 * time.Millisecond: "300 ms", 9960 * time.Millisecond: "10 s",
+		59*time.Second + 900*time.Millisecond: "59 s",
+		4*time.Minute + 12*time.Second:        "4 min 12 s", 3 * time.Hour: "3 h", 51*time.Hour + 59*time.Minute: "2 d 3 h",
+	} {
+		if got := words.LastedExactly(d); got != want {
+			t.Errorf("%v is %q, want %q", d, got, want)
+		}
+	}
+}
+
+func TestPeriod(t *testing.T) {
+	for d, want := range map[time.Duration]string{
+		0: "1 minute", 59 * time.Minute: "59 minutes", 119 * time.Minute: "1 hour", 47 * time.Hour: "47 hours",
+		167 * time.Hour: "7 days",
+	} {
+		if got := words.Period(d); got != want {
+			t.Errorf("%v is %q, want %q", d, got, want)
+		}
+	}
+}

@@ -130,7 +130,7 @@ func (d NodeData) clockText(n awa.NodeStatus) string {
 		most := n.Skew.Abs() + n.SkewError
 		return fmt.Sprintf("Within %.1f s of %s", math.Ceil(most.Seconds()*10)/10, d.Agent)
 	case n.Skew < 0:
-		return report.LastedText(-n.Skew) + " behind " + d.Agent
+		return words.Lasted(-n.Skew) + " behind " + d.Agent
 	}
-	return report.LastedText(n.Skew) + " ahead of " + d.Agent
+	return words.Lasted(n.Skew) + " ahead of " + d.Agent
 }

@@ -9,7 +9,6 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"are-we-alive/pkg/report"
 	"are-we-alive/pkg/words"
 )
 
@@ -166,7 +165,7 @@ func newCaption(a axis, spans []Span, looks *[slots]look) caption {
 	for _, s := range named[:min(captionTries, len(named))] {
 		texts := []string{words.Shorten(s.What, maxCaption)}
 		if s.State != Up && !a.isCurrent(s) { // the status has the duration of a current span
-			texts = slices.Insert(texts, 0, texts[0]+", "+report.LastedText(s.Lasted))
+			texts = slices.Insert(texts, 0, texts[0]+", "+words.Lasted(s.Lasted))
 		}
 		for _, text := range texts {
 			if c, fits := placeCaption(a, s, text, looks); fits {
@@ -224,7 +223,7 @@ func summarize(a axis, spans []Span) string {
 		problems++
 		if len(described) < words.Few {
 			described = append(described, fmt.Sprintf("%s for %s from %s", words.Shorten(s.What, maxCaption),
-				report.LastedText(s.Lasted), moment{a.to, s.From}.Clock()))
+				words.Lasted(s.Lasted), moment{a.to, s.From}.Clock()))
 		}
 	}
 	switch {
