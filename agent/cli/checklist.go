@@ -117,7 +117,7 @@ func (l checkList) rows() (rows [][]string) {
 	for _, c := range l.Checks {
 		nameWidth = max(nameWidth, len(c.Name))
 	}
-	room := columns - nameWidth - len("  critical  ")
+	room := words.PageWidth - nameWidth - len("  critical  ")
 	rank := func(s awa.CheckState) int { return slices.Index([]awa.CheckState{awa.CheckPending, awa.CheckOK}, s) }
 	failuresFirst := func(a, b awa.CheckState) int { return cmp.Or(rank(a)-rank(b), cmp.Compare(a, b)) }
 	for _, c := range l.Checks {

@@ -8,6 +8,7 @@ import (
 
 	"are-we-alive/agent/checks"
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/words"
 	"are-we-alive/test/support/testaid"
 )
 
@@ -47,7 +48,7 @@ func TestCheckList_print(t *testing.T) {
 		out.WriteString("\n")
 	}
 	for line := range strings.SplitSeq(out.String(), "\n") {
-		if len(line) > columns {
+		if len(line) > words.PageWidth {
 			t.Errorf("this line is too long: %s", line)
 		}
 	}

@@ -10,9 +10,9 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"unicode/utf8"
 
 	"are-we-alive/agent/admin/doctor"
+	"are-we-alive/pkg/words"
 )
 
 // doctorCmd is awa-agent doctor.
@@ -67,14 +67,14 @@ func findingsText(found []doctor.Finding, keyDenied bool) string {
 		} else if f.Warning {
 			mark = warning
 		}
-		lines = append(lines, wrap(mark, indent, f.Text)...)
+		lines = append(lines, words.Paragraph(mark, indent, f.Text)...)
 		for _, line := range f.Output {
 			lines = append(lines, indent+"| "+line)
 		}
 		if len(f.Commands) > 0 {
-			lines = append(lines, wrap(indent, indent, f.Remedy+":")...)
+			lines = append(lines, words.Paragraph(indent, indent, f.Remedy+":")...)
 		} else if f.Remedy != "" {
-			lines = append(lines, wrap(indent, indent, f.Remedy+".")...)
+			lines = append(lines, words.Paragraph(indent, indent, f.Remedy+".")...)
 		}
 		for _, line := range f.Commands {
 			lines = append(lines, indent+"  "+advised(line))
@@ -93,22 +93,4 @@ func findingsText(found []doctor.Finding, keyDenied bool) string {
 		return regexp.MustCompile(`[^[:ascii:]]`).ReplaceAllString(ascii, "?")
 	}
 	return text.String()
-}
-
-// columns is the width at which wrap breaks lines.
-const columns = 80
-
-// wrap breaks a text into lines. The first line starts with first, and all others with indent.
-func wrap(first, indent, text string) (lines []string) {
-	for i, word := range strings.Fields(text) {
-		switch last := len(lines) - 1; {
-		case i == 0:
-			lines = append(lines, first+word)
-		case utf8.RuneCountInString(lines[last]+word) >= columns:
-			lines = append(lines, indent+word)
-		default:
-			lines[last] += " " + word
-		}
-	}
-	return lines
 }

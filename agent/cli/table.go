@@ -49,7 +49,7 @@ func terminalWidth(w io.Writer) int {
 	}
 	width, _, err := term.GetSize(int(file.Fd()))
 	if err != nil || width < 1 { // as on a serial line
-		return columns
+		return words.PageWidth
 	}
 	return width
 }

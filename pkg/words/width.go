@@ -1,6 +1,7 @@
 package words
 
 import (
+	"math"
 	"strings"
 	"unicode"
 	"unicode/utf8"
@@ -47,27 +48,38 @@ func fittingBytes(s string, columns int) int {
 // NoBreak replaces the spaces of a command while it is wrapped.
 const NoBreak = "\u00a0"
 
+// PageWidth is the width of text in columns, unless a terminal gives another.
+const PageWidth = 80
+
 // Fold wraps s at spaces to the terminal width, and indents continuation lines. It breaks only words that are wider
 // than a line, and never a command. If terminal is 0, it doesn't wrap.
-func Fold(s string, terminal int) (lines []string) {
-	indent := ""
-	for s != "" {
-		end := len(s)
-		if terminal > 0 {
-			_, first := utf8.DecodeRuneInString(s)
-			end = max(first, fittingBytes(s, terminal-len(indent)))
-		}
+func Fold(s string, terminal int) []string {
+	if terminal <= 0 {
+		terminal = math.MaxInt
+	}
+	return wrap("", "  ", s, terminal, func(word string) bool { return strings.Contains(word, NoBreak) })
+}
+
+// Paragraph wraps a text to PageWidth, and breaks no word. The first line starts with first, and all others with indent.
+func Paragraph(first, indent, text string) []string {
+	return wrap(first, indent, strings.Join(strings.Fields(text), " "), PageWidth, func(string) bool { return true })
+}
+
+// wrap breaks s at spaces into lines of at most columns. It breaks a word that is wider than a line, unless staysWhole.
+func wrap(first, indent, s string, columns int, staysWhole func(word string) bool) (lines []string) {
+	for start := first; s != ""; start = indent {
+		_, oneRune := utf8.DecodeRuneInString(s)
+		end := max(oneRune, fittingBytes(s, columns-Width(start)))
 		if end < len(s) {
 			word, _, _ := strings.Cut(s, " ")
 			if blank := strings.LastIndex(s[:end+1], " "); blank > 0 {
 				end = blank
-			} else if strings.Contains(word, NoBreak) {
+			} else if staysWhole(word) {
 				end = len(word)
 			}
 		}
-		lines = append(lines, indent+s[:end])
+		lines = append(lines, start+s[:end])
 		s = strings.TrimLeft(s[end:], " ")
-		indent = "  "
 	}
 	return lines
 }

@@ -27,3 +27,11 @@ func TestFold(t *testing.T) {
 		})
 	}
 }
+
+func TestParagraph(t *testing.T) {
+	fits, tooWide := strings.Repeat("a", PageWidth-len("ok b ")), strings.Repeat("c", PageWidth+1)
+	got := strings.Join(Paragraph("ok ", "   ", "b\n  "+fits+" d "+tooWide+" e"), "\n")
+	if want := "ok b " + fits + "\n   d\n   " + tooWide + "\n   e"; got != want {
+		t.Errorf("got\n%s\nwant\n%s", got, want)
+	}
+}
