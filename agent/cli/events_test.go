@@ -331,3 +331,15 @@ func TestPeriod_adjacentPeriodsAddUp(t *testing.T) {
 		}
 	}
 }
+
+func TestEventTable_repeatsItsHeaderIfAColumnMoves(t *testing.T) {
+	var out strings.Builder
+	rows := eventTable{terminal: 80}
+	for _, name := range []string{"web1", "db1", "printer", "web1"} {
+		testaid.NoError(t, rows.print(&out, []awa.Event{{Node: name, Kind: awa.EventOffline}}))
+		testaid.NoError(t, rows.print(&out, nil))
+	}
+	if got := out.String(); strings.Count(got, "When") != 2 || !strings.HasSuffix(got, "web1     offline\n") {
+		t.Errorf("got\n%swant 2 headers, and columns that don't shrink", got)
+	}
+}

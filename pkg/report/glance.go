@@ -126,57 +126,26 @@ type gridRow struct {
 	color   string
 }
 
-// minLastColumn is the least width of a grid's last column. With less room, that cell goes below the others.
-const minLastColumn = 24
-
-// grid adds an empty line and a small table, unless that has no rows. It wraps the last column.
+// grid adds an empty line and a small table, unless that has no rows.
 func (t *table) grid(head []string, rows []gridRow) {
 	if len(rows) == 0 {
 		return
 	}
-	rows = slices.Insert(rows, 0, gridRow{cells: head})
-	last := len(head) - 1
-	columns := make([]int, last)
-	indent := 0
-	for i := range columns {
-		for _, row := range rows {
-			columns[i] = max(columns[i], words.Width(row.cells[i])+len(gap))
-		}
-		indent += columns[i]
-	}
+	cells := each(rows, func(row gridRow) []string { return row.cells })
+	fitted := words.NewTable(t.o.Width, slices.Insert(cells, 0, head))
 	t.addLine("")
-	for i, row := range rows {
-		var start strings.Builder
-		for column, width := range columns {
-			cell := row.cells[column]
-			fill := strings.Repeat(" ", width-words.Width(cell))
+	for _, line := range fitted.Lines(head) {
+		t.addLine(t.paint(bright, line))
+	}
+	for _, row := range rows {
+		paint := func(column int, text string) string {
 			if column == row.painted {
-				cell = t.paint(row.color, cell)
+				return t.paint(row.color, text)
 			}
-			start.WriteString(cell + fill)
+			return text
 		}
-		for _, line := range t.withLastCell(start.String(), indent, row.cells[last]) {
-			if i == 0 {
-				line = t.paint(bright, line)
-			}
+		for _, line := range fitted.PaintedLines(row.cells, paint) {
 			t.addLine(line)
 		}
 	}
-}
-
-// withLastCell returns the lines of a row, given the start of its first line and how wide that is.
-func (t *table) withLastCell(start string, indent int, cell string) (lines []string) {
-	if t.o.Width == 0 {
-		return []string{start + cell}
-	}
-	if t.o.Width-indent < minLastColumn {
-		lines = append(lines, strings.TrimRight(start, " "))
-		start = gap
-		indent = len(gap)
-	}
-	for _, part := range words.Fold(cell, max(1, t.o.Width-indent)) {
-		lines = append(lines, start+part)
-		start = strings.Repeat(" ", indent)
-	}
-	return lines
 }

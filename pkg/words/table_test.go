@@ -1,23 +1,23 @@
-package cli
+package words_test
 
 import (
 	"slices"
 	"strings"
 	"testing"
 
-	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/words"
-	"are-we-alive/test/support/testaid"
 )
 
 func fitted(t *testing.T, terminal int, rows [][]string) string {
 	t.Helper()
 	var out strings.Builder
-	testaid.NoError(t, newLayout(terminal, rows).print(&out, rows))
+	if err := words.NewTable(terminal, rows).Print(&out, rows); err != nil {
+		t.Fatal(err)
+	}
 	return out.String()
 }
 
-func TestLayout(t *testing.T) {
+func TestTable(t *testing.T) {
 	rows := [][]string{
 		{"Id", "Name", "Labels"},
 		{"1", "web1", ""},
@@ -35,7 +35,7 @@ func TestLayout(t *testing.T) {
 	}
 }
 
-func TestLayout_fitsAndLosesNothing(t *testing.T) {
+func TestTable_fitsAndLosesNothing(t *testing.T) {
 	long := "ip-10-0-4-117.eu-central-1.compute.internal"
 	rows := [][]string{
 		{"Id", "Name", "Host", "Port", "Labels"},
@@ -62,14 +62,18 @@ func TestLayout_fitsAndLosesNothing(t *testing.T) {
 	}
 }
 
-func TestEventTable_repeatsItsHeaderIfAColumnMoves(t *testing.T) {
-	var out strings.Builder
-	rows := eventTable{fitted: layout{terminal: 80}}
-	for _, name := range []string{"web1", "db1", "printer", "web1"} {
-		testaid.NoError(t, rows.print(&out, []awa.Event{{Node: name, Kind: awa.EventOffline}}))
-		testaid.NoError(t, rows.print(&out, nil))
+func TestTable_withoutTerminal(t *testing.T) {
+	rows := [][]string{{"Name", "Site", "Labels"}, {"データベース", "", "a=b"}, {"", "x", ""}}
+	const want = "Name          Site  Labels\nデータベース        a=b\n              x     \n"
+	if got := fitted(t, 0, rows); got != want {
+		t.Errorf("got %q, want %q", got, want)
 	}
-	if got := out.String(); strings.Count(got, "When") != 2 || !strings.HasSuffix(got, "web1     offline\n") {
-		t.Errorf("got\n%swant 2 headers, and columns that don't shrink", got)
+}
+
+func TestTable_colorsTakeNoRoom(t *testing.T) {
+	row := []string{"a", "b", "c"}
+	got := words.NewTable(7, [][]string{row}).PaintedLines(row, func(_ int, text string) string { return "<" + text + ">" })
+	if !slices.Equal(got, []string{"<a>  <b>  <c>"}) {
+		t.Errorf("got %q", got)
 	}
 }
