@@ -11,6 +11,7 @@ import (
 
 	"are-we-alive/agent/admin/localchecks"
 	"are-we-alive/agent/checks"
+	"are-we-alive/agent/cli/term"
 	"are-we-alive/agent/config"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/conf"
@@ -47,7 +48,7 @@ type checkedServer struct {
 }
 
 // Run lists the checks.
-func (c *checkListCmd) Run(ctx context.Context, std streams) error {
+func (c *checkListCmd) Run(ctx context.Context, std term.Streams) error {
 	loaded, err := config.Load(c.Config)
 	if err != nil && c.Config != "" { // this server needs no configuration to ask an agent
 		return usageError{err}
@@ -60,9 +61,9 @@ func (c *checkListCmd) Run(ctx context.Context, std streams) error {
 	_, text, _, _ := conf.ReadAgentText(loaded.File.Path) // empty if this user can't read it
 	list.Local = localchecks.Entries(text)
 	if c.Output == "json" {
-		return printJSON(std.out, list)
+		return term.PrintJSON(std.Out, list)
 	}
-	return list.print(std.out, loaded.Daemon().Name)
+	return list.print(std.Out, loaded.Daemon().Name)
 }
 
 func newCheckList(status awa.ClusterStatus) checkList {
@@ -90,23 +91,23 @@ func newCheckList(status awa.ClusterStatus) checkList {
 func (l checkList) print(w io.Writer, own string) (err error) {
 	var notes []string
 	if len(l.Checks) > 0 {
-		err = table(w, "Check\tState\tServers", l.rows(), func(row []string) []string { return row })
+		err = term.PrintTable(w, "Check\tState\tServers", l.rows(), func(row []string) []string { return row })
 	} else {
 		notes = append(notes, "No local check was found. To add one, run: "+advised("awa-agent check add NAME COMMAND"))
 	}
 	if len(l.Unknown) > 0 {
 		notes = append(notes, "This server can't see the checks of "+words.Names(l.Unknown, serversRoom)+".")
 	}
-	err = cmp.Or(err, printWrapped(w, notes...))
+	err = cmp.Or(err, term.PrintWrapped(w, notes...))
 	if len(l.Local) > 0 {
-		printf(w, "\nThe configuration of %s has these, as arguments of check add:\n", own)
+		term.Printf(w, "\nThe configuration of %s has these, as arguments of check add:\n", own)
 	}
 	for _, name := range slices.Sorted(maps.Keys(l.Local)) {
 		args := addArguments(name, l.Local[name])
-		if printable(args) != args { // with escapes, it would be another command
+		if term.Printable(args) != args { // with escapes, it would be another command
 			args = "# " + name + " has control characters: see awa-agent check list -o json"
 		}
-		err = cmp.Or(err, printf(w, "  %s\n", args))
+		err = cmp.Or(err, term.Printf(w, "  %s\n", args))
 	}
 	return err
 }

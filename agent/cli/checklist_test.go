@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"are-we-alive/agent/checks"
+	"are-we-alive/agent/cli/term"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/words"
 	"are-we-alive/test/support/testaid"
@@ -53,7 +54,7 @@ func TestCheckList_print(t *testing.T) {
 		}
 	}
 	testaid.NoError(t, few.print(&out, "web1"))
-	testaid.NoError(t, printJSON(&out, few))
+	testaid.NoError(t, term.PrintJSON(&out, few))
 	testaid.Golden(t, filepath.Join("testdata", "checklist.golden"), out.String(), *update)
 }
 

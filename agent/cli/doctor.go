@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"are-we-alive/agent/admin/doctor"
+	"are-we-alive/agent/cli/term"
 	"are-we-alive/pkg/words"
 )
 
@@ -29,14 +30,14 @@ func (c *doctorCmd) Help() string {
 }
 
 // Run examines the server and prints the findings.
-func (c *doctorCmd) Run(ctx context.Context, std streams) error {
+func (c *doctorCmd) Run(ctx context.Context, std term.Streams) error {
 	report := doctor.Examine(ctx, doctor.Options{ConfigFile: c.Config, Notify: c.Notify})
 	found := report.Findings
-	if _, err := io.WriteString(std.out, findingsText(found, false)); err != nil { // first, because a service can be slow
+	if _, err := io.WriteString(std.Out, findingsText(found, false)); err != nil { // first, because a service can be slow
 		return err
 	}
 	answers := <-report.TestMessages
-	if _, err := io.WriteString(std.out, findingsText(answers, report.KeyDenied)); err != nil {
+	if _, err := io.WriteString(std.Out, findingsText(answers, report.KeyDenied)); err != nil {
 		return err
 	}
 	found = append(found, answers...)
@@ -86,7 +87,7 @@ func findingsText(found []doctor.Finding, keyDenied bool) string {
 	}
 	var text strings.Builder
 	for _, line := range lines {
-		text.WriteString(printable(line) + "\n")
+		text.WriteString(term.Printable(line) + "\n")
 	}
 	if plain {
 		ascii := strings.ReplaceAll(text.String(), "…", "...") // in place of the secrets of a URL

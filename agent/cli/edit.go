@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"are-we-alive/agent/admin/nodeedit"
+	"are-we-alive/agent/cli/term"
 	"are-we-alive/agent/list/backoff"
 	"are-we-alive/pkg/api"
 	"are-we-alive/pkg/awa"
@@ -45,7 +46,7 @@ func (e nodeEdit) parse() (awa.ParsedEdit, error) {
 }
 
 // print prints m as a sentence or as JSON. The JSON has no id if nothing changed.
-func (t target) print(std streams, m editResult, sentence string) error {
+func (t target) print(std term.Streams, m editResult, sentence string) error {
 	if t.Output == "json" {
 		answer := map[string]any{}
 		if m.change > 0 {
@@ -54,12 +55,12 @@ func (t target) print(std streams, m editResult, sentence string) error {
 		if m.change == 0 || m.node.Changed == m.change {
 			answer["node"] = m.node
 		}
-		return printJSON(std.out, answer)
+		return term.PrintJSON(std.Out, answer)
 	}
 	if m.change == 0 {
-		return printf(std.out, "%s is already up to date: nothing was changed.\n", m.node.Name)
+		return term.Printf(std.Out, "%s is already up to date: nothing was changed.\n", m.node.Name)
 	}
-	return printf(std.out, "%s (change %d).\n", sentence, m.change)
+	return term.Printf(std.Out, "%s (change %d).\n", sentence, m.change)
 }
 
 // locationText describes a node that was added or changed.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/alecthomas/kong"
 
+	"are-we-alive/agent/cli/term"
 	"are-we-alive/test/support/testaid"
 )
 
@@ -27,7 +28,8 @@ func TestHelp_golden(t *testing.T) {
 	var all bytes.Buffer
 	for _, path := range commands {
 		all.WriteString("$ awa-agent " + strings.Join(append(path, "--help"), " ") + "\n")
-		if code := execute(context.Background(), &ending{}, append(path, "--help"), streams{nil, &all, &all}); code != 0 {
+		std := term.Streams{Out: &all, Err: &all}
+		if code := execute(context.Background(), &ending{}, append(path, "--help"), std); code != 0 {
 			t.Errorf("awa-agent %s --help: exit code %d", path, code)
 		}
 		all.WriteString("\n")

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"are-we-alive/agent/cli/term"
 	"are-we-alive/agent/list/backup"
 	"are-we-alive/agent/server"
 	"are-we-alive/pkg/awa"
@@ -298,7 +299,7 @@ func TestWarnOfMySQLPort(t *testing.T) {
 		"several nodes":    {[]awa.Node{db1, web, db2}, "so give 2 nodes (db1 and db2) another port"},
 	} {
 		var out strings.Builder
-		warnOfMySQLPort(streams{err: &out}, test.nodes...)
+		warnOfMySQLPort(term.Streams{Err: &out}, test.nodes...)
 		got := out.String()
 		if !strings.Contains(got, test.want) || strings.Count(got, "\n") != min(len(test.want), 1) {
 			t.Errorf("%s: got %q, want %q", name, got, test.want)

@@ -9,6 +9,7 @@ import (
 	"maps"
 	"slices"
 
+	"are-we-alive/agent/cli/term"
 	"are-we-alive/pkg/api"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/diagnosis"
@@ -36,7 +37,7 @@ type acceptedPaths struct {
 }
 
 // Run accepts the paths.
-func (c *pathAcceptCmd) Run(ctx context.Context, std streams) error {
+func (c *pathAcceptCmd) Run(ctx context.Context, std term.Streams) error {
 	if c.All == (len(c.Names) > 0) || len(c.Names) == 1 {
 		return usageError{errors.New("name both ends of a path, as in awa-agent path accept app1 db1, or give only --all")}
 	}
@@ -45,9 +46,9 @@ func (c *pathAcceptCmd) Run(ctx context.Context, std streams) error {
 	case err != nil:
 		return err
 	case c.Output == "json":
-		return printJSON(std.out, result)
+		return term.PrintJSON(std.Out, result)
 	}
-	return result.print(std.out)
+	return result.print(std.Out)
 }
 
 // print prints the result for people.
@@ -67,7 +68,7 @@ func (r acceptedPaths) print(w io.Writer) (err error) {
 		lines = append(lines, acceptCommands(r.NeverWorked)...)
 	}
 	for _, line := range lines {
-		err = cmp.Or(err, printf(w, "%s\n", line))
+		err = cmp.Or(err, term.Printf(w, "%s\n", line))
 	}
 	return err
 }

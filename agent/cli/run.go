@@ -6,12 +6,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
-	"os"
 	"strings"
 
-	"golang.org/x/term"
-
+	"are-we-alive/agent/cli/term"
 	"are-we-alive/agent/config"
 	"are-we-alive/agent/service"
 	"are-we-alive/pkg/awa"
@@ -23,9 +20,9 @@ type runCmd struct {
 }
 
 // Run runs the agent until ctx ends.
-func (c *runCmd) Run(ctx context.Context, end *ending, std streams) error {
-	agent := service.Service{Config: &c.Config, Stderr: std.err, OnServing: func() { end.mustWait.Store(true) }}
-	if isTerminal(std.in) {
+func (c *runCmd) Run(ctx context.Context, end *ending, std term.Streams) error {
+	agent := service.Service{Config: &c.Config, Stderr: std.Err, OnServing: func() { end.mustWait.Store(true) }}
+	if term.IsTerminal(std.In) {
 		agent.AskFirst = func(ctx context.Context) (bool, string, error) { return askFirst(ctx, std) }
 	}
 	err := agent.Run(ctx)
@@ -35,24 +32,18 @@ func (c *runCmd) Run(ctx context.Context, end *ending, std streams) error {
 	return err
 }
 
-// isTerminal reports whether in is a terminal.
-func isTerminal(in io.Reader) bool {
-	file, ok := in.(*os.File)
-	return ok && term.IsTerminal(int(file.Fd()))
-}
-
 // errNoAnswer means that the question of askFirst got no answer.
 var errNoAnswer = usageError{errors.New("no answer: use --first, or --join HOST[:PORT]")}
 
 // askFirst asks the original program's question: whether this is the first node, and otherwise where to find another
 // one. It gives up when ctx ends. A terminal read can't be interrupted, so its goroutine then remains.
-func askFirst(ctx context.Context, std streams) (first bool, join string, err error) {
-	lines := bufio.NewScanner(std.in)
+func askFirst(ctx context.Context, std term.Streams) (first bool, join string, err error) {
+	lines := bufio.NewScanner(std.In)
 	ask := func(question string) string { // sets err, after which it asks nothing
 		if err != nil {
 			return ""
 		}
-		fmt.Fprint(std.out, question+" ")
+		fmt.Fprint(std.Out, question+" ")
 		read := make(chan bool, 1)
 		go func() { read <- lines.Scan() }()
 		select {
@@ -74,7 +65,7 @@ func askFirst(ctx context.Context, std streams) (first bool, join string, err er
 		if answer == "n" || answer == "no" {
 			break
 		}
-		fmt.Fprintln(std.out, "Please answer yes or no.")
+		fmt.Fprintln(std.Out, "Please answer yes or no.")
 	}
 	for {
 		host := ask("Host name or address of a running node:")
@@ -84,6 +75,6 @@ func askFirst(ctx context.Context, std streams) (first bool, join string, err er
 		if wrong == nil || err != nil {
 			return false, awa.Addr(host, port), err
 		}
-		fmt.Fprintf(std.out, "%v.\n", wrong)
+		fmt.Fprintf(std.Out, "%v.\n", wrong)
 	}
 }

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"are-we-alive/agent/admin/setup"
+	"are-we-alive/agent/cli/term"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/test/support/say"
 	"are-we-alive/test/support/testaid"
@@ -158,7 +159,7 @@ func (b *testServer) start(_ context.Context, changed bool) (bool, error) {
 
 // setupCommand is initCmd or joinCmd.
 type setupCommand interface {
-	run(context.Context, streams, *setup.Server) error
+	run(context.Context, term.Streams, *setup.Server) error
 }
 
 // server returns b as a command sees it. All output goes to out.
@@ -179,7 +180,7 @@ func (b *testServer) server(out io.Writer) *setup.Server {
 			return err
 		},
 		Out:    out,
-		Printf: printf,
+		Printf: term.Printf,
 	}
 	if b.noSystemd {
 		s.Start = nil
@@ -195,7 +196,7 @@ var waitingLine = regexp.MustCompile(`(?m)^Waiting for .* to be online: .*\n`)
 func (b *testServer) run(stdin string, cmd setupCommand) (string, error) {
 	b.t.Helper()
 	var out bytes.Buffer
-	err := cmd.run(b.t.Context(), streams{strings.NewReader(stdin), &out, &out}, b.server(&out))
+	err := cmd.run(b.t.Context(), term.Streams{In: strings.NewReader(stdin), Out: &out, Err: &out}, b.server(&out))
 	named := strings.NewReplacer(b.dir, "DIR", b.addr, "ADDR")
 	if err != nil {
 		err = errors.New(named.Replace(err.Error()))

@@ -10,6 +10,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"are-we-alive/agent/checks"
+	"are-we-alive/agent/cli/term"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/conf"
 	"are-we-alive/pkg/words"
@@ -89,7 +90,7 @@ func refuseAsName(url string) error {
 // refuseAsProgram returns the error for check add NAME URL. entry has the settings of that command.
 func refuseAsProgram(name, url string, entry checks.Entry) error {
 	const notProgram = "a URL is not a program"
-	if hasSecret(url) || printable(url) != url { // errors end up in logs, with escapes
+	if hasSecret(url) || term.Printable(url) != url { // errors end up in logs, with escapes
 		return usageError{fmt.Errorf("%s, so check it with curl instead%s:\n%s", notProgram, placeholderNote,
 			curlCheckCommand(name, placeholderURL, entry))}
 	}

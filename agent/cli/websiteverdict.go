@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"are-we-alive/agent/cli/term"
 	"are-we-alive/agent/list/backoff"
 	"are-we-alive/pkg/api"
 	"are-we-alive/pkg/awa"
@@ -37,7 +38,7 @@ func (f askFlags) printFirstVerdict(ctx context.Context, w io.Writer, site awa.N
 			return
 		}
 		if backoff.Wait(ctx, firstVerdictEvery) != nil {
-			printf(w, "%s has no status yet. To see it later, run: %s\n", site.Name, advised("check_awa --node "+site.Name))
+			term.Printf(w, "%s has no status yet. To see it later, run: %s\n", site.Name, advised("check_awa --node "+site.Name))
 			return
 		}
 	}
@@ -49,25 +50,25 @@ func printVerdict(w io.Writer, n awa.NodeStatus, findings []diagnosis.Finding) {
 	switch {
 	case n.Verdict != awa.Online:
 	case n.Web == nil:
-		printf(w, "%s is online.\n", name)
+		term.Printf(w, "%s is online.\n", name)
 	default:
-		printf(w, "%s is online: it answers with status %d in %.0f ms.\n", name, n.Web.Status, n.Web.ResponseMS)
+		term.Printf(w, "%s is online: it answers with status %d in %.0f ms.\n", name, n.Web.Status, n.Web.ResponseMS)
 	}
 	for _, f := range findings {
 		if !slices.ContainsFunc(f.Nodes, func(about awa.Node) bool { return about.ID == n.Node.ID }) {
 			continue
 		}
-		printf(w, "%s.\n", f.Line())
+		term.Printf(w, "%s.\n", f.Line())
 		if advice := f.Advice().String(); advice != "" {
-			printf(w, "%s\n", advice)
+			term.Printf(w, "%s\n", advice)
 		}
 	}
 	if n.Verdict != awa.Online || n.Web == nil || n.Web.RedirectsTo == "" { // the cause of a failure names the host
 		return
 	}
-	printf(w, "%s redirects to %s.\n", name, n.Web.RedirectsTo)
+	term.Printf(w, "%s redirects to %s.\n", name, n.Web.RedirectsTo)
 	if websiteOf(n.Node).Contains == "" {
-		printf(w, "A login page also counts as online, so require a text of the real page:\n  %s\n",
+		term.Printf(w, "A login page also counts as online, so require a text of the real page:\n  %s\n",
 			advised("awa-agent node set "+name+" --contains TEXT"))
 	}
 }
