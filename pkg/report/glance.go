@@ -112,7 +112,8 @@ func (r Result) outageRow(o awa.Outage) gridRow {
 		lasted += " so far"
 	}
 	began := o.From.In(r.at.Location()).Format("2 Jan 15:04")
-	row := gridRow{cells: []string{began, lasted, words.Capitalize(words.OneLine(string(o.Kind))), words.OneLine(o.Text())}, painted: 2}
+	kind := words.Capitalize(words.OneLine(string(o.Kind)))
+	row := gridRow{cells: []string{began, lasted, kind, words.OneLine(o.Text())}, painted: 2}
 	if o.Kind == awa.OutageUnplanned {
 		row.color = red
 	}

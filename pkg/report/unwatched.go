@@ -22,6 +22,7 @@ func (t *table) unwatched(r Result) {
 			t.addSentence("", "and unwatched file systems on "+rest+t.howToSeeAll())
 			return
 		}
-		t.addSentence("", "not watched for failures on "+namesText(same, maxWhy)+": "+words.CutBytes(plain(points(same[0])), maxText, "..."))
+		mounts := words.CutBytes(plain(points(same[0])), maxText, "...")
+		t.addSentence("", "not watched for failures on "+namesText(same, maxWhy)+": "+mounts)
 	}
 }
