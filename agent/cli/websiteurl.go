@@ -23,16 +23,16 @@ var webURL = regexp.MustCompile(`(?i)^https?://`)
 func takeWebsiteURL(line *kong.Context, typed []string) error {
 	switch c := commandOf(line).(type) {
 	case *nodeAddCmd:
-		whole := asTyped(c, typed)
+		whole := parsedWithSecrets(c, typed)
 		if webURL.MatchString(whole.Name) {
 			return refuseAsName(whole.Name)
 		}
 		return takeURL(&c.Host, c.Name, whole.Host)
 	case *nodeSetCmd:
-		return takeURL(&c.Host, c.Nodes[0], asTyped(c, typed).Host)
+		return takeURL(&c.Host, c.Nodes[0], parsedWithSecrets(c, typed).Host)
 	case *checkAddCmd:
 		if webURL.MatchString(c.Command[0]) {
-			return refuseAsProgram(c.Name, asTyped(c, typed).Command[0], c.settings())
+			return refuseAsProgram(c.Name, parsedWithSecrets(c, typed).Command[0], c.settings())
 		}
 	}
 	return nil
@@ -40,8 +40,9 @@ func takeWebsiteURL(line *kong.Context, typed []string) error {
 
 func commandOf(line *kong.Context) any { return line.Selected().Target.Addr().Interface() }
 
-// asTyped returns a command with the arguments as they were typed. Nothing in it may be printed unchecked.
-func asTyped[Command any](command *Command, typed []string) *Command {
+// parsedWithSecrets parses the command again from the arguments as they were typed, in which URLs still have their
+// secrets. Nothing in the result may be printed unchecked.
+func parsedWithSecrets[Command any](command *Command, typed []string) *Command {
 	line, err := newParser().Parse(typed)
 	if err != nil { // the same line without its secrets was valid
 		return command

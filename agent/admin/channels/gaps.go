@@ -56,7 +56,8 @@ func (s Survey) Gaps() (gaps []Gap) {
 			continue
 		}
 		isUnreported := func(name string) bool {
-			isOnlyAgent := len(s.Agents) == 1 && s.Agents[0].Name == name // no channel could help
+			// If the only agent dies, nothing is left to send an alarm, so another channel would not close that gap.
+			isOnlyAgent := len(s.Agents) == 1 && s.Agents[0].Name == name
 			return !isOnlyAgent && !slices.ContainsFunc(spreads, func(other Spread) bool {
 				return other.ID != spread.ID && s.reports(other, name)
 			})
@@ -72,7 +73,8 @@ func (s Survey) Gaps() (gaps []Gap) {
 	return gaps
 }
 
-// soleSender returns the gap of a reachable channel that depends on one server.
+// soleSender reports whether only one agent is known to be able to send to a channel, and returns the gap that this
+// agent's death leaves. At least one agent must reach the channel.
 func (s Survey) soleSender(spread Spread) (_ Gap, ok bool) {
 	isAlone := len(spread.Reachable) == 1
 	switch proven := s.onlyProven[spread.ID]; {

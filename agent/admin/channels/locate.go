@@ -57,7 +57,7 @@ func (s Survey) locate(ctx context.Context, resolve lookup, unlisted map[string]
 			isOwnName := len(addresses[service]) == 0 && n.UID != "" && isSameHost(service, n.Name)
 			isNamed := isSameHost(service, n.Host) || isOwnName
 			hasAddress := n.Kind() != awa.KindHTTP &&
-				hasAll(slices.Concat(addresses[n.Host], unlisted[n.Name]), addresses[service])
+				hasAllAddressesOfFamily(slices.Concat(addresses[n.Host], unlisted[n.Name]), addresses[service])
 			if isNamed || hasAddress {
 				s.hosts[id] = append(s.hosts[id], n.Name)
 			}
@@ -99,9 +99,9 @@ func resolveAll(ctx context.Context, resolve lookup, hosts []string) map[string]
 	return byHost
 }
 
-// hasAll reports whether a node has all IPv4 or all IPv6 addresses of a service. A service with addresses on several
-// servers survives one of them.
-func hasAll(node, service []netip.Addr) bool {
+// hasAllAddressesOfFamily reports whether a node has all IPv4 or all IPv6 addresses of a service. A service with
+// addresses on several servers survives one of them.
+func hasAllAddressesOfFamily(node, service []netip.Addr) bool {
 	return slices.ContainsFunc(service, func(one netip.Addr) bool {
 		return !slices.ContainsFunc(service, func(a netip.Addr) bool { return a.Is4() == one.Is4() && !slices.Contains(node, a) })
 	})
