@@ -112,30 +112,23 @@ func flagUse(f *kong.Flag) string {
 	return ".Op " + use
 }
 
-// fewFlags is the most flags that a synopsis lists. A command with more shows [option ...].
-const fewFlags = 5
-
-// synopsis shows how each command is called.
+// synopsis shows how each command is called. It spells out only the required flags, because the command's section has
+// the others. A program without commands shows all its flags.
 func synopsis(commands []command) string {
 	var lines []string
 	for _, c := range commands {
 		lines = append(lines, ".Nm")
-		own, shared := c.owned(commands)
-		switch {
-		case c.path == "": // the only one
-			own = c.flags
-		case len(own) > fewFlags:
-			own, shared = nil, c.flags
-		}
 		if c.path != "" {
 			lines = append(lines, ".Cm "+c.path)
 		}
-		isOnlyForSome := func(f *kong.Flag) bool { return len(owners(commands, f)) < len(commands) }
-		if slices.ContainsFunc(shared, isOnlyForSome) {
+		isOption := func(f *kong.Flag) bool { return !f.Required && len(owners(commands, f)) < len(commands) }
+		if slices.ContainsFunc(c.flags, isOption) {
 			lines = append(lines, ".Op Ar option ...")
 		}
-		for _, f := range own {
-			lines = append(lines, flagUse(f))
+		for _, f := range c.flags {
+			if f.Required || c.path == "" {
+				lines = append(lines, flagUse(f))
+			}
 		}
 		for _, a := range c.args {
 			use := ".Ar " + argName(a)
