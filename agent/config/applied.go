@@ -20,6 +20,7 @@ import (
 	"github.com/goccy/go-json"
 
 	"are-we-alive/pkg/conf"
+	"are-we-alive/pkg/files"
 )
 
 // appliedName is the file in the data directory that has Applied, in JSON.
@@ -57,7 +58,7 @@ func (a Applied) Save(dataDir string) error {
 	path := filepath.Join(dataDir, appliedName)
 	text, err := json.Marshal(a)
 	if err == nil {
-		err = conf.Replace(path, text)
+		err = files.Replace(path, text)
 	}
 	if err != nil {
 		os.Remove(path)

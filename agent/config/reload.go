@@ -12,6 +12,7 @@ import (
 	notifyconfig "are-we-alive/agent/notify/config"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/conf"
+	"are-we-alive/pkg/files"
 )
 
 // Reload parses the command line again, with the current file. c is the result of the start or of the last reload. An
@@ -85,7 +86,7 @@ func Refusal(err error) string {
 	if unreadable, ok := errors.AsType[*fs.PathError](err); ok {
 		return fmt.Sprintf("%s can't be read: %v", absolute(unreadable.Path), unreadable.Err)
 	}
-	if wrongKind, ok := errors.AsType[*awa.FileError](err); ok {
+	if wrongKind, ok := errors.AsType[*files.Error](err); ok {
 		return wrongKind.Error()
 	}
 	return "the configuration can't be read"

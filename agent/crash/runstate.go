@@ -11,6 +11,7 @@ import (
 
 	"are-we-alive/agent/host"
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/files"
 )
 
 const (
@@ -74,7 +75,7 @@ func (m moment) since(earlier moment) time.Duration {
 // readRunState returns the record in dir. A record that is missing, damaged or copied counts as empty.
 func readRunState(dir, machine string) runState {
 	path := filepath.Join(dir, recordFile)
-	text, err := awa.ReadFile(path, maxFileSize, nil)
+	text, err := files.Read(path, maxFileSize, nil)
 	if err != nil {
 		return runState{}
 	}
@@ -127,7 +128,7 @@ func syncDir(dir string) error {
 		return err
 	}
 	defer f.Close()
-	return awa.SyncFolder(f)
+	return files.SyncFolder(f)
 }
 
 // notedKill returns how systemd says that the process ended, or nil if it has noted no end in the process's boot. The
@@ -136,7 +137,7 @@ func (r *run) notedKill() *awa.Kill {
 	if r.EndedFile == "" {
 		return nil
 	}
-	text, err := awa.ReadFile(r.EndedFile, maxFileSize, nil)
+	text, err := files.Read(r.EndedFile, maxFileSize, nil)
 	if err != nil {
 		return nil
 	}

@@ -7,7 +7,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/files"
 )
 
 // maxDataFile limits what readDataFile reads, in bytes.
@@ -44,5 +44,5 @@ func saveDataFile(dataDir, name string, value any) error {
 		return err
 	}
 	defer dir.Close()
-	return errors.Join(os.Rename(file.Name(), path), awa.SyncFolder(dir))
+	return errors.Join(os.Rename(file.Name(), path), files.SyncFolder(dir))
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/files"
 )
 
 // Each announced reboot gets a new grace, so a server that keeps rebooting would never be reported. Its own agent counts
@@ -38,7 +39,7 @@ func (c rebootCount) record(why awa.StopReason) awa.StopReason {
 	if why != awa.StopReboot {
 		return why
 	}
-	text, _ := awa.ReadFile(string(c), 20, nil)
+	text, _ := files.Read(string(c), 20, nil)
 	earlier, _ := strconv.Atoi(string(text))
 	os.WriteFile(string(c), []byte(strconv.Itoa(earlier+1)), 0o600)
 	if earlier >= maxReboots {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/files"
 )
 
 // envJobs names the file to which the unit writes the output of systemctl list-jobs before it stops the agent. systemd
@@ -36,7 +37,7 @@ func stopReason(began time.Time) awa.StopReason {
 	if err != nil || time.Since(info.ModTime()) > jobsAge || info.ModTime().Before(began) {
 		return awa.StopSignal
 	}
-	b, err := awa.ReadFile(path, maxJobs, nil)
+	b, err := files.Read(path, maxJobs, nil)
 	if err != nil {
 		return awa.StopService
 	}

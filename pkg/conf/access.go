@@ -11,6 +11,7 @@ import (
 	"strconv"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/files"
 )
 
 // UserKeyFile returns the path of a user's own check key, which awa-agent key new-check --for writes. The file name
@@ -30,7 +31,7 @@ func FindKey(named *string, defaults ...string) (path string, denied error) {
 		return *named, nil
 	}
 	for _, path := range defaults {
-		file, _, err := awa.OpenFile(path, MaxSize)
+		file, _, err := files.Open(path, MaxSize)
 		file.Close() // does nothing for nil
 		switch dir := closedDir(path); {
 		case dir == filepath.Dir(awa.ConfigFile): // a new key in it would not help

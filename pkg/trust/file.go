@@ -17,6 +17,7 @@ import (
 	"syscall"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/files"
 )
 
 // Limits on a key file. A rotation needs two keys.
@@ -32,11 +33,11 @@ const (
 // *awa.Fault with awa.ErrBadInput that names the file and line. No error reveals any part of a secret.
 func ReadFile(path string, insecure bool) ([]Key, error) {
 	var file fs.FileInfo
-	text, err := awa.ReadFile(path, maxKeyFile, func(info fs.FileInfo) error {
+	text, err := files.Read(path, maxKeyFile, func(info fs.FileInfo) error {
 		file = info
 		return nil
 	})
-	_, wrongKind := errors.AsType[*awa.FileError](err)
+	_, wrongKind := errors.AsType[*files.Error](err)
 	switch {
 	case wrongKind:
 		return nil, awa.Faultf(awa.ErrBadInput, "key file %v", err)
@@ -232,21 +233,21 @@ type newFile struct {
 
 // writeNew creates all files in a directory and syncs them, or leaves none. It opens the directory once, so that writes
 // and deletions stay in it even if its path changes.
-func writeNew(dir string, files ...newFile) error {
+func writeNew(dir string, all ...newFile) error {
 	folder, err := os.OpenRoot(cmp.Or(dir, "."))
 	if err != nil {
-		return notWritten(filepath.Join(dir, files[0].name), err)
+		return notWritten(filepath.Join(dir, all[0].name), err)
 	}
 	defer folder.Close()
-	return writeIn(folder, files...)
+	return writeIn(folder, all...)
 }
 
-func writeIn(folder *os.Root, files ...newFile) error {
-	for i, file := range files {
+func writeIn(folder *os.Root, all ...newFile) error {
+	for i, file := range all {
 		f, err := folder.OpenFile(file.name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, file.mode)
-		created := files[:i]
+		created := all[:i]
 		if err == nil {
-			created = files[:i+1]
+			created = all[:i+1]
 			f.Chmod(file.mode) // overrides the umask; some file systems have no modes
 			_, err = f.Write(file.text)
 			err = cmp.Or(err, f.Sync(), f.Close())
@@ -263,7 +264,7 @@ func writeIn(folder *os.Root, files ...newFile) error {
 		return err
 	}
 	defer d.Close()
-	return awa.SyncFolder(d)
+	return files.SyncFolder(d)
 }
 
 // notWritten puts the full path into an os.Root error, which has only the base name.

@@ -13,6 +13,7 @@ import (
 
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/diagnosis"
+	"are-we-alive/pkg/files"
 	"are-we-alive/pkg/words"
 )
 
@@ -165,7 +166,7 @@ func (e *exam) explainLookup(f diagnosis.Finding) []Finding {
 // hosts returns the commands that set the nodes' addresses in /etc/hosts, replacing old entries. For a node whose
 // address is unknown, it returns the command that tries the lookup again.
 func (e *exam) hosts(nodes []awa.Node) (commands []string) {
-	text, _ := awa.ReadFile("/etc/hosts", 1<<20, nil) // on error, there are no entries to replace
+	text, _ := files.Read("/etc/hosts", 1<<20, nil) // on error, there are no entries to replace
 	for _, n := range nodes[:min(len(nodes), maxCommands)] {
 		place := e.places()[n.UID]
 		if place == "" {

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/files"
 	"are-we-alive/pkg/words"
 )
 
@@ -52,7 +53,7 @@ type Saved struct {
 
 // ReadSaved reads a file written by SetAside.
 func ReadSaved(path string) (Saved, error) {
-	f, _, err := awa.OpenFile(path, math.MaxInt64)
+	f, _, err := files.Open(path, math.MaxInt64)
 	if err != nil {
 		return Saved{}, fmt.Errorf("read saved changes: %w", err)
 	}

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/files"
 	"are-we-alive/test/support/testaid"
 )
 
@@ -61,7 +62,7 @@ func TestRead_hostile(t *testing.T) {
 	})
 	noError(t, syscall.Mkfifo(at("pipe"), 0o600))
 	t.Run("a pipe", func(t *testing.T) {
-		var kind *awa.FileError
+		var kind *files.Error
 		if _, err := Read(at("pipe")); !errors.As(err, &kind) || kind.Kind == "" {
 			t.Error(err)
 		}

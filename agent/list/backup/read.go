@@ -15,6 +15,7 @@ import (
 	"golang.org/x/text/transform"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/files"
 )
 
 // maxValue is the maximum size of one change in a backup. Its data has at most awa.MaxData
@@ -23,7 +24,7 @@ const maxValue = 256 << 10
 
 // Read is like ReadFrom, but reads the file at path.
 func Read(path string) (awa.ChangeSet, error) {
-	f, _, err := awa.OpenFile(path, math.MaxInt64)
+	f, _, err := files.Open(path, math.MaxInt64)
 	if err != nil {
 		return awa.ChangeSet{}, fmt.Errorf("read backup: %w", err)
 	}

@@ -14,6 +14,7 @@ import (
 	"os"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/files"
 )
 
 // format is the version of the backup format: one JSON object with all changes in order.
@@ -50,7 +51,7 @@ func Create(path string, set awa.ChangeSet, next func() ([]awa.Change, error)) e
 }
 
 func create(path string, head fileHead, next func() ([]awa.Change, error)) error {
-	err := awa.CreateFile(path, func(f *os.File) error { return writeChanges(f, head, next) })
+	err := files.Create(path, func(f *os.File) error { return writeChanges(f, head, next) })
 	if errors.Is(err, fs.ErrExist) {
 		return fmt.Errorf("%s already exists: name a new file, nothing was changed", path)
 	}

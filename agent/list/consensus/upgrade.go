@@ -13,6 +13,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/files"
 )
 
 // Upgrade converts what d12ac39 and ce9a265 stored of Raft: snapshots in dataDir/raft, which it then removes, and keys of
@@ -77,7 +78,7 @@ func Upgrade(list List, dataDir string) error {
 	}
 	defer parent.Close()
 	// After a power failure the directory must not be back, because Raft goes on without it.
-	return errors.Join(awa.SyncFolder(parent), os.RemoveAll(dir+".old"))
+	return errors.Join(files.SyncFolder(parent), os.RemoveAll(dir+".old"))
 }
 
 // provenVoters returns the stored voters if the base or the log has them, and otherwise the newest ones

@@ -25,7 +25,7 @@ import (
 
 	"are-we-alive/agent/notify/config"
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/conf"
+	"are-we-alive/pkg/files"
 )
 
 // FileName is the file of the records in the data directory. It has a Set as JSON.
@@ -143,7 +143,8 @@ func Load(dataDir string) (s Set, err error) {
 }
 
 func (s Set) save(dataDir string) error {
-	return conf.ReplaceDurably(filepath.Join(dataDir, FileName), encode(s), func(f *os.File) error { return f.Chmod(0o600) })
+	path := filepath.Join(dataDir, FileName)
+	return files.ReplaceDurably(path, encode(s), func(f *os.File) error { return f.Chmod(0o600) })
 }
 
 func encode(v any) []byte {

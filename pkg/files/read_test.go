@@ -1,4 +1,4 @@
-package awa
+package files
 
 import (
 	"errors"
@@ -13,7 +13,7 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-func TestReadFile(t *testing.T) {
+func TestRead(t *testing.T) {
 	const most = 1 << 10
 	dir := t.TempDir()
 	at := func(name string) string { return filepath.Join(dir, name) }
@@ -43,7 +43,7 @@ func TestReadFile(t *testing.T) {
 		"full/below":        "open DIR/full/below: not a directory",
 	} {
 		t.Run(name, func(t *testing.T) {
-			b, err := ReadFile(at(name), most, nil)
+			b, err := Read(at(name), most, nil)
 			if want == "" {
 				wrongSize := name != "empty" && len(b) != most
 				if err != nil || wrongSize {
@@ -58,7 +58,7 @@ func TestReadFile(t *testing.T) {
 	}
 	t.Run("what is open is looked at before it is read", func(t *testing.T) {
 		refused := errors.New("refused")
-		if b, err := ReadFile(at("full"), most, func(fs.FileInfo) error { return refused }); b != nil || err != refused {
+		if b, err := Read(at("full"), most, func(fs.FileInfo) error { return refused }); b != nil || err != refused {
 			t.Errorf("%d bytes, %v", len(b), err)
 		}
 	})
@@ -68,8 +68,8 @@ func TestReadFile(t *testing.T) {
 		if err != nil || info.Size() != 0 {
 			t.Fatalf("Stat(/proc/self/maps) = %+v, %v; want size 0", info, err)
 		}
-		var large *FileError
-		if b, err := ReadFile("/proc/self/maps", 64, nil); !errors.As(err, &large) || large.Kind != "" || b != nil {
+		var large *Error
+		if b, err := Read("/proc/self/maps", 64, nil); !errors.As(err, &large) || large.Kind != "" || b != nil {
 			t.Errorf("%d bytes, %v", len(b), err)
 		}
 	})
