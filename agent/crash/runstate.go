@@ -91,23 +91,10 @@ func readRunState(dir, machine string) runState {
 
 // write replaces the record in dir with r, durably and in a new file.
 func (r runState) write(dir string) error {
-	path := filepath.Join(dir, recordFile)
-	temp := path + ".new"
-	os.Remove(temp) // left by a crash; if it stays, OpenFile fails
-	f, err := os.OpenFile(temp, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
-	if err != nil {
-		return err
-	}
-	r.File = host.FileID(temp)
-	err = errors.Join(json.NewEncoder(f).Encode(r), f.Sync(), f.Close())
-	if err == nil {
-		err = os.Rename(temp, path)
-	}
-	if err != nil {
-		os.Remove(temp)
-		return err
-	}
-	return syncDir(dir)
+	return files.Write(filepath.Join(dir, recordFile), files.OnlyWriter, func(f *os.File) error {
+		r.File = host.FileID(f.Name())
+		return json.NewEncoder(f).Encode(r)
+	})
 }
 
 // remove durably removes a file, if it exists.
@@ -119,16 +106,7 @@ func remove(path string) error {
 	if err != nil {
 		return err
 	}
-	return syncDir(filepath.Dir(path))
-}
-
-func syncDir(dir string) error {
-	f, err := os.Open(dir)
-	if err != nil {
-		return err
-	}
-	defer f.Close()
-	return files.SyncFolder(f)
+	return files.SyncDir(filepath.Dir(path))
 }
 
 // notedKill returns how systemd says that the process ended, or nil if it has noted no end in the process's boot. The

@@ -2,7 +2,6 @@ package daemon
 
 import (
 	"encoding/json"
-	"errors"
 	"io"
 	"os"
 	"path/filepath"
@@ -30,19 +29,7 @@ func readDataFile(dataDir, name string, into any) bool {
 
 // saveDataFile replaces a JSON file of the data directory atomically.
 func saveDataFile(dataDir, name string, value any) error {
-	path := filepath.Join(dataDir, name)
-	file, err := os.OpenFile(path+".new", os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
-	if err != nil {
-		return err
-	}
-	defer os.Remove(file.Name())
-	if err := errors.Join(json.NewEncoder(file).Encode(value), file.Sync(), file.Close()); err != nil {
-		return err
-	}
-	dir, err := os.Open(dataDir)
-	if err != nil {
-		return err
-	}
-	defer dir.Close()
-	return errors.Join(os.Rename(file.Name(), path), files.SyncFolder(dir))
+	return files.Write(filepath.Join(dataDir, name), files.OnlyWriter, func(f *os.File) error {
+		return json.NewEncoder(f).Encode(value)
+	})
 }

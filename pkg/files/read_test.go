@@ -74,15 +74,3 @@ func TestRead(t *testing.T) {
 		}
 	})
 }
-
-func TestSyncFolder(t *testing.T) {
-	folder, err := os.Open(t.TempDir())
-	testaid.NoError(t, err)
-	if err := SyncFolder(folder); err != nil {
-		t.Error(err)
-	}
-	folder.Close()
-	if err := SyncFolder(folder); !errors.Is(err, os.ErrClosed) {
-		t.Errorf("one that is closed: %v", err)
-	}
-}

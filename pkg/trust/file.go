@@ -259,12 +259,7 @@ func writeIn(folder *os.Root, all ...newFile) error {
 			return notWritten(filepath.Join(folder.Name(), file.name), err)
 		}
 	}
-	d, err := folder.Open(".")
-	if err != nil {
-		return err
-	}
-	defer d.Close()
-	return files.SyncFolder(d)
+	return files.SyncRoot(folder)
 }
 
 // notWritten puts the full path into an os.Root error, which has only the base name.

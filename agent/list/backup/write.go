@@ -51,7 +51,7 @@ func Create(path string, set awa.ChangeSet, next func() ([]awa.Change, error)) e
 }
 
 func create(path string, head fileHead, next func() ([]awa.Change, error)) error {
-	err := files.Create(path, func(f *os.File) error { return writeChanges(f, head, next) })
+	err := files.Write(path, files.Exclusive, func(f *os.File) error { return writeChanges(f, head, next) })
 	if errors.Is(err, fs.ErrExist) {
 		return fmt.Errorf("%s already exists: name a new file, nothing was changed", path)
 	}

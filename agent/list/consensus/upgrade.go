@@ -72,13 +72,8 @@ func Upgrade(list List, dataDir string) error {
 	if err := errors.Join(os.RemoveAll(dir+".old"), os.Rename(dir, dir+".old")); err != nil { // all of it or nothing
 		return err
 	}
-	parent, err := os.Open(dataDir)
-	if err != nil {
-		return err
-	}
-	defer parent.Close()
 	// After a power failure the directory must not be back, because Raft goes on without it.
-	return errors.Join(files.SyncFolder(parent), os.RemoveAll(dir+".old"))
+	return errors.Join(files.SyncDir(dataDir), os.RemoveAll(dir+".old"))
 }
 
 // provenVoters returns the stored voters if the base or the log has them, and otherwise the newest ones
