@@ -1,6 +1,7 @@
 package inventory
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
@@ -8,6 +9,7 @@ import (
 	"golang.org/x/text/encoding/unicode"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/files/bom"
 )
 
 const two = "web1 10.0.0.1; db1 10.0.0.2"
@@ -119,12 +121,18 @@ var samples = map[string]struct{ text, want, err string }{
 	"YAML indentation":   {text: "all:\n  hosts:\n  web2:", err: "is not hosts, vars or children"},
 }
 
+func TestRead_refusesUnmarkedUTF16(t *testing.T) {
+	if _, err := Read(strings.NewReader("w\x00e\x00b\x00")); !errors.Is(err, bom.ErrUnmarkedUTF16) {
+		t.Errorf("got %v, want %v", err, bom.ErrUnmarkedUTF16)
+	}
+}
+
 func TestRead(t *testing.T) {
 	for name, test := range samples {
 		windows := strings.ReplaceAll(test.text, "\n", "\r\n")
 		wide, _ := unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewEncoder().String(windows)
 		for form, text := range map[string]string{"plain": test.text, "Windows": "\ufeff" + windows, "UTF-16": wide,
-			"UTF-16 without a mark": wide[2:], "Latin-1": test.text + "\n# B\xfcro"} {
+			"Latin-1": test.text + "\n# B\xfcro"} {
 			l, err := Read(strings.NewReader(text))
 			if err != nil {
 				if test.err == "" || !strings.Contains(err.Error(), test.err) {

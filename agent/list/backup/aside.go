@@ -2,6 +2,7 @@ package backup
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"io/fs"
 	"math"
@@ -12,6 +13,7 @@ import (
 
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/files"
+	"are-we-alive/pkg/files/bom"
 	"are-we-alive/pkg/words"
 )
 
@@ -67,6 +69,8 @@ func ReadSaved(path string) (Saved, error) {
 	switch {
 	case isSystem(err):
 		return Saved{}, fmt.Errorf("read saved changes: %w", err)
+	case errors.Is(err, bom.ErrUnmarkedUTF16):
+		return Saved{}, awa.Faultf(awa.ErrDamaged, "can't read %s: %v", path, err)
 	case err != nil || head.Format != format:
 		return Saved{}, awa.Faultf(awa.ErrDamaged, "%s does not have changes that an agent saved, or is damaged", path)
 	case head.After == nil:

@@ -257,3 +257,10 @@ func contents(t testing.TB, path string) string {
 	noError(t, err)
 	return string(b)
 }
+
+func TestReadFrom_refusesUnmarkedUTF16(t *testing.T) {
+	const want = "can't read list.json: it looks like UTF-16 without a byte order mark: save it as UTF-8"
+	if _, err := ReadFrom(strings.NewReader("{\x00}\x00"), "list.json"); err == nil || err.Error() != want {
+		t.Errorf("got %v, want %s", err, want)
+	}
+}

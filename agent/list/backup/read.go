@@ -11,11 +11,9 @@ import (
 	"math"
 	"syscall"
 
-	"golang.org/x/text/encoding/unicode"
-	"golang.org/x/text/transform"
-
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/files"
+	"are-we-alive/pkg/files/bom"
 )
 
 // maxValue is the maximum size of one change in a backup. Its data has at most awa.MaxData
@@ -53,6 +51,8 @@ func ReadFrom(from io.Reader, path string) (awa.ChangeSet, error) {
 			"%d: use a newer awa-agent", path, head.Format, format)
 	case isSystem(err):
 		return awa.ChangeSet{}, fmt.Errorf("read backup: %w", err)
+	case errors.Is(err, bom.ErrUnmarkedUTF16):
+		return awa.ChangeSet{}, awa.Faultf(awa.ErrDamaged, "can't read %s: %v", path, err)
 	case head.Format == 0 || unparsable:
 		return awa.ChangeSet{}, awa.Faultf(awa.ErrDamaged, "%s is not a backup of a node list, or is damaged: "+
 			"nothing was changed", path)
@@ -87,7 +87,11 @@ var errNoBackup = errors.New("not a backup")
 // at the first error, so that other kinds of file are refused early. Even then, it returns the part of
 // the head that it has read.
 func readChanges(from io.Reader, add func(awa.Change) error) (head fileHead, err error) {
-	limit := &io.LimitedReader{R: plainText(from), N: maxValue}
+	text, err := plainText(from)
+	if err != nil {
+		return head, err
+	}
+	limit := &io.LimitedReader{R: text, N: maxValue}
 	values := json.NewDecoder(limit)
 	// each calls f for each element of the object or array that begins with open.
 	each := func(open json.Delim, f func() error) error {
@@ -136,21 +140,13 @@ func readChanges(from io.Reader, add func(awa.Change) error) (head fileHead, err
 
 // plainText undoes common conversions of a backup: gzip, and the UTF-16 or byte order mark that
 // Windows editors and shells produce.
-func plainText(from io.Reader) io.Reader {
+func plainText(from io.Reader) (io.Reader, error) {
 	r := bufio.NewReader(from)
 	start, _ := r.Peek(2) // the next read has the same error
-	text := unicode.BOMOverride(transform.Nop)
-	switch string(start) {
-	case "\x1f\x8b":
-		if unpacked, err := gzip.NewReader(r); err == nil {
-			return unpacked
-		}
-	case "{\x00":
-		text = unicode.UTF16(unicode.LittleEndian, unicode.IgnoreBOM).NewDecoder()
-	case "\x00{":
-		text = unicode.UTF16(unicode.BigEndian, unicode.IgnoreBOM).NewDecoder()
+	if string(start) == "\x1f\x8b" {
+		return gzip.NewReader(r)
 	}
-	return transform.NewReader(r, text)
+	return bom.Decode(r)
 }
 
 // isSystem reports whether err comes from the operating system rather than from a file's content.
