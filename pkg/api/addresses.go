@@ -9,6 +9,7 @@ import (
 
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/resolve"
+	"are-we-alive/pkg/socket"
 )
 
 // Addresses returns the addresses of a node without an agent. A name that has left the DNS has none. If the name
@@ -36,9 +37,9 @@ func (n *Names) Addresses(ctx context.Context, host string) ([]string, error) {
 	case len(addrs) > 0:
 		return addrs, nil
 	case err != nil:
-		return nil, lookupError(err)
+		return nil, socket.LookupError(err)
 	}
-	return nil, &awa.PingError{Stage: awa.StageResolve, Err: errNoAnswer}
+	return nil, &awa.PingError{Stage: awa.StageResolve, Err: socket.ErrNoAnswer}
 }
 
 // Dial opens a TCP connection as net.Dialer.DialContext does, to one of the Addresses of the host in addr.
@@ -77,7 +78,7 @@ func (n *Names) requireAnswer(ctx context.Context, host string, to target) error
 	case err == nil:
 		err = awa.ErrNotLookedUp
 	}
-	return &awa.PingError{Stage: awa.StageResolve, Err: noAddressError{rootCause(err)}}
+	return &awa.PingError{Stage: awa.StageResolve, Err: noAddressError{socket.RootCause(err)}}
 }
 
 // awaitLookup waits for the lookup of a kept name: briefly if the name has a result, and otherwise for half of the time,

@@ -6,6 +6,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"are-we-alive/pkg/socket"
 )
 
 func TestNames_Addresses(t *testing.T) {
@@ -23,7 +25,7 @@ func TestNames_Addresses(t *testing.T) {
 		"the server is silent":   {found, {silent, first}},
 		"a first lookup is slow": {{delayed(500*ms, resolvesTo("10.0.0.2")), second}},
 		"a first lookup fails":   {{serverFailure, "resolve: name server 10.0.0.53: server misbehaving"}},
-		"a first lookup hangs":   {{silent, "resolve: " + errNoAnswer.Error()}},
+		"a first lookup hangs":   {{silent, "resolve: " + socket.ErrNoAnswer.Error()}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

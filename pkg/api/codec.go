@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/socket"
 )
 
 // This file reads as much of HTTP/1.1 (RFC 9112) as agents send, because loading an HTTP library would take check_awa
@@ -21,7 +22,6 @@ import (
 var (
 	// errNoAgent means that a program other than an agent answered.
 	errNoAgent   error = awa.Faultf(awa.ErrNoAgent, "something answers there that is not an awa-agent")
-	errClosed          = errors.New("the connection was closed without an answer")
 	errTruncated       = errors.New("the connection was closed in the middle of the answer")
 	errTooLarge        = errors.New("over the limit")
 )
@@ -89,7 +89,7 @@ func (in *answerReader) read(most, want int) (*response, error) {
 	}
 	switch {
 	case errors.Is(err, io.EOF):
-		return nil, errClosed
+		return nil, socket.ErrClosed
 	case err == errTooLarge:
 		return nil, malformed("its head is too long")
 	case err != nil:

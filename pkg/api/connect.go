@@ -1,15 +1,14 @@
 package api
 
 import (
-	"cmp"
 	"context"
-	"errors"
 	"net"
 	"net/netip"
 	"slices"
 	"time"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/socket"
 )
 
 const (
@@ -35,7 +34,7 @@ func (c *Client) connect(ctx context.Context, host string, port awa.Port, to tar
 	if _, err := netip.ParseAddr(host); err == nil {
 		conn, err := c.cfg.Dial(ctx, "tcp", awa.Addr(host, port))
 		if err != nil {
-			return nil, connectError(err, awa.Addr(host, port))
+			return nil, socket.ConnectError(err, awa.Addr(host, port))
 		}
 		return conn, nil
 	}
@@ -43,10 +42,6 @@ func (c *Client) connect(ctx context.Context, host string, port awa.Port, to tar
 	defer cancel()
 	a := &attempts{dial: c.cfg.Dial, port: port, to: to, done: make(chan *attempt)}
 	return a.run(ctx, c.names, host)
-}
-
-func connectError(err error, addr string) error {
-	return &awa.PingError{Stage: awa.StageConnect, Err: cmp.Or(shortageOf(err, addr), rootCause(err))}
 }
 
 // attempts tracks the connection attempts to a host name's addresses.
@@ -79,7 +74,7 @@ func (a *attempts) run(ctx context.Context, names *Names, host string) (net.Conn
 	fallback := time.After(patience)
 	next := time.NewTicker(attemptDelay)
 	defer next.Stop()
-	failure := error(&awa.PingError{Stage: awa.StageResolve, Err: errNoAnswer})
+	failure := error(&awa.PingError{Stage: awa.StageResolve, Err: socket.ErrNoAnswer})
 	var keptLookupDone <-chan struct{}
 	followsMoves := a.to != toPort && names.isKept.Load()
 	if followsMoves {
@@ -96,10 +91,10 @@ func (a *attempts) run(ctx context.Context, names *Names, host string) (net.Conn
 			lookupDone = nil
 			addrs, err := names.result(name, a.to)
 			if isNotFound(err) && len(addrs) == 0 { // the name is gone, so ignore its cached addresses
-				return nil, lookupError(err)
+				return nil, socket.LookupError(err)
 			}
 			if err != nil && len(a.addrs) == 0 {
-				failure = lookupError(err)
+				failure = socket.LookupError(err)
 			}
 			a.add(ctx, addrs)
 		case <-fallback:
@@ -117,16 +112,16 @@ func (a *attempts) run(ctx context.Context, names *Names, host string) (net.Conn
 				names.answered(name, d.addr)
 				return d.conn, nil
 			}
-			failure = connectError(d.err, awa.Addr(d.addr, a.port))
+			failure = socket.ConnectError(d.err, awa.Addr(d.addr, a.port))
 			doubt()
 			a.try(ctx)
 		case <-ctx.Done():
 			if len(a.running) > 0 {
-				return nil, connectError(ctx.Err(), "")
+				return nil, socket.ConnectError(ctx.Err(), "")
 			}
 			// The previous lookup's error may name the unresponsive name server.
 			if _, err := names.result(name, a.to); err != nil {
-				return nil, lookupError(err)
+				return nil, socket.LookupError(err)
 			}
 			return nil, failure
 		}
@@ -182,10 +177,4 @@ func (a *attempts) try(ctx context.Context) {
 			d.conn.Close()
 		}
 	}()
-}
-
-// lookupError is the error of a name that can't be looked up.
-func lookupError(err error) error {
-	short := shortageOf(errors.Join(err, outOfFiles()), "")
-	return &awa.PingError{Stage: awa.StageResolve, Err: cmp.Or(short, rootCause(err))}
 }

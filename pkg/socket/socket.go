@@ -1,6 +1,6 @@
 // Package socket reads what the kernel knows about a TCP connection. The kernel receives packets even while a process
-// waits for a processor, so its times separate the network from a busy server. Only Linux has them. The package is
-// internal to this project.
+// waits for a processor, so its times separate the network from a busy server. Only Linux has them. It also reduces
+// network errors to their causes. The package is internal to this project.
 package socket
 
 import (
