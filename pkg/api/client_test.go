@@ -98,7 +98,10 @@ func dialSilent(context.Context, string, string) (net.Conn, error) {
 
 // Canceling the context ends every call at once, both while it connects and while it waits for the answer.
 func TestClient_cancel(t *testing.T) {
-	stuck := (&fakeNetwork{silent: []string{"127.0.0.1"}}).dial
+	stuck := func(ctx context.Context, _, _ string) (net.Conn, error) {
+		<-ctx.Done()
+		return nil, ctx.Err()
+	}
 	for name, call := range allCalls {
 		for stage, dial := range map[awa.Stage]Dial{awa.StageConnect: stuck, awa.StageReply: dialSilent} {
 			synctest.Test(t, func(t *testing.T) {

@@ -161,7 +161,7 @@ func TestClient_MaxOpen_name(t *testing.T) {
 	for _, most := range []int{1, 2} {
 		c := NewClient(ClientConfig{MaxOpen: most})
 		defer c.Close()
-		c.names.lookup = func(ctx context.Context, _ string) ([]string, error) { return notFound(ctx) }
+		c.names.UseLookup(func(context.Context, string) ([]string, error) { return nil, nil }) // no address
 		if _, err := c.Ping(t.Context(), "web1:1", false); err == nil || freePermits(c) != most {
 			t.Errorf("%d of %d permits are free: %v", freePermits(c), most, err)
 		}

@@ -4,6 +4,8 @@ import (
 	"context"
 	"net"
 	"time"
+
+	"are-we-alive/pkg/resolve"
 )
 
 // withRedial returns a Dial that opens a second connection if the first is slow, and keeps the one that is ready first.
@@ -31,7 +33,7 @@ func withRedial(dial Dial) Dial {
 			}
 		}
 		go func() { offer(dial(ctx, network, addr)) }()
-		second := time.AfterFunc(attemptDelay, func() {
+		second := time.AfterFunc(resolve.AttemptDelay, func() {
 			if conn, err := dial(ctx, network, addr); err == nil { // only the first attempt decides a failure
 				offer(conn, nil)
 			}

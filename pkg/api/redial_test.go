@@ -10,7 +10,11 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"are-we-alive/pkg/resolve"
 )
+
+const ms = time.Millisecond
 
 // dialScript is how each dial ends, and after what time. A connection ignores its cancellation.
 type dialScript []struct {
@@ -28,7 +32,7 @@ func TestRedial(t *testing.T) {
 	}{
 		"a prompt connection":      {dials: dialScript{{ms, nil}}, takes: ms},
 		"a prompt refusal":         {dials: dialScript{{ms, errRefused}}, takes: ms, err: errRefused},
-		"the first SYN is lost":    {dials: dialScript{{time.Second, nil}, {ms, nil}}, takes: attemptDelay + ms},
+		"the first SYN is lost":    {dials: dialScript{{time.Second, nil}, {ms, nil}}, takes: resolve.AttemptDelay + ms},
 		"a distant agent":          {dials: dialScript{{400 * ms, nil}, {400 * ms, nil}}, takes: 400 * ms},
 		"the second attempt fails": {dials: dialScript{{time.Second, nil}, {0, errNoFiles}}, takes: time.Second},
 		"a late refusal": {

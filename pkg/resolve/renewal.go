@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// Renewal asks api.Names.Addresses for a newer lookup than it would make by itself, and returns how the name's last
-// lookup went. It has an effect only after api.Names.Keep.
+// Renewal asks Names.Addresses for a newer lookup than it would make by itself, and returns how the name's last
+// lookup went. It has an effect only after Names.Keep.
 type Renewal struct {
 	// Before is a time. If the name's last lookup began before it, another one is queued.
 	Before time.Time
@@ -25,7 +25,7 @@ type Renewal struct {
 // renewalKey is the context key that WithRenewal sets.
 type renewalKey struct{}
 
-// WithRenewal returns a context that passes r to api.Names.Addresses.
+// WithRenewal returns a context that passes r to Names.Addresses.
 func WithRenewal(ctx context.Context, r *Renewal) context.Context {
 	return context.WithValue(ctx, renewalKey{}, r)
 }

@@ -1,5 +1,5 @@
 // Package resolve looks up host names with Go's resolver, and tells an unknown name from a failing name server where that
-// resolver doesn't. It leaves caching and pacing to package api.
+// resolver doesn't. Names adds a cache, paces the lookups, and connects to the addresses of a name.
 package resolve
 
 import (
@@ -11,10 +11,13 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
+// Dial opens a connection, as net.Dialer.DialContext does. It is an alias, so that callers can pass their own types.
+type Dial = func(ctx context.Context, network, addr string) (net.Conn, error)
+
 // Resolver uses the system's name service. The zero value is ready to use.
 type Resolver struct {
 	// Dial connects to a name server. nil means as net.DefaultResolver does.
-	Dial func(ctx context.Context, network, addr string) (net.Conn, error)
+	Dial Dial
 	// IsStrict makes a lookup fail if any of its queries times out, fails or is refused.
 	IsStrict bool
 }

@@ -18,6 +18,7 @@ import (
 	"are-we-alive/pkg/api"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/diagnosis"
+	"are-we-alive/pkg/resolve"
 	"are-we-alive/pkg/trust"
 	"are-we-alive/test/support/testaid"
 )
@@ -66,7 +67,7 @@ type agent struct {
 	node    awa.Node
 	keys    *trust.Keyring
 	socket  socket
-	names   *api.Names
+	names   *resolve.Names
 	client  *api.Client
 	watcher *watch.Monitor
 	log     testaid.Log
@@ -97,7 +98,7 @@ func newCluster(t testing.TB, offset time.Duration, names ...string) *cluster {
 func (a *agent) start() {
 	c := a.c
 	a.keys = a.keyring(c.key)
-	a.names = api.NewNames(nil)
+	a.names = resolve.NewNames(nil)
 	c.t.Cleanup(a.names.Close)
 	a.client = api.NewClient(api.ClientConfig{Dial: a.dial, Secure: a.secure, Names: a.names})
 	a.watcher = watch.New(watch.Config{

@@ -26,7 +26,7 @@ type Sender struct {
 	running sync.WaitGroup
 }
 
-// New returns a Sender that has no sockets yet. resolve returns the addresses of a host name, as api.Names.Addresses
+// New returns a Sender that has no sockets yet. resolve returns the addresses of a host name, as resolve.Names.Addresses
 // does. It must return soon after its context ends.
 func New(resolve func(ctx context.Context, host string) ([]string, error)) *Sender {
 	ctx, cancel := context.WithCancel(context.Background())

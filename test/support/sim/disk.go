@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"are-we-alive/agent/notify"
-	"are-we-alive/pkg/api"
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/resolve"
 )
 
 // disk is what an agent stores. It is safe for concurrent use.
@@ -69,7 +69,7 @@ func (d *disk) rememberName(host, addr string) {
 	d.addresses[host] = addr
 }
 
-func (d *disk) restoreNames(names *api.Names) {
+func (d *disk) restoreNames(names *resolve.Names) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	for host, addr := range d.addresses {

@@ -15,9 +15,9 @@ import (
 	"are-we-alive/agent/repair"
 	"are-we-alive/agent/status"
 	"are-we-alive/agent/watch"
-	"are-we-alive/pkg/api"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/diagnosis"
+	"are-we-alive/pkg/resolve"
 )
 
 const clusterID = "c"
@@ -32,7 +32,7 @@ type process struct {
 	endLife  context.CancelFunc
 	halt     func() // stops its loops, and waits for them
 
-	names      *api.Names
+	names      *resolve.Names
 	watcher    *watch.Monitor
 	status     status.Source
 	dispatcher *notify.Dispatcher
@@ -50,7 +50,7 @@ type process struct {
 func (w *World) install(s *server) *process {
 	log := slog.New(slog.DiscardHandler)
 	p := &process{w: w, server: s, instance: fmt.Sprint("i", time.Now().UnixNano()), started: time.Now(),
-		idle: map[*server][]*process{}, names: api.NewNames(log)}
+		idle: map[*server][]*process{}, names: resolve.NewNames(log)}
 	p.life, p.endLife = context.WithCancel(context.Background())
 	p.names.UseLookup(p.lookUp)
 	s.disk.restoreNames(p.names)

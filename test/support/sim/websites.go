@@ -61,7 +61,7 @@ func (w *World) SetDomain(website string, up bool) {
 // lookUpWebsite implements probe.Lookup.
 func (p *process) lookUpWebsite(ctx context.Context, host string, renewal *resolve.Renewal) ([]string, error) {
 	addrs, err := p.names.Addresses(resolve.WithRenewal(ctx, renewal), host)
-	renewal.UsedNameServer = true // api.Names sees only the queries of the system's resolver
+	renewal.UsedNameServer = true // resolve.Names sees only the queries of the system's resolver
 	return addrs, err
 }
 

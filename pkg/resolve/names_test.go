@@ -1,4 +1,4 @@
-package api
+package resolve
 
 import (
 	"bytes"
@@ -28,23 +28,23 @@ type fakeNetwork struct {
 	dialed   []string
 }
 
-// client returns a client that uses the fake network.
-func (w *fakeNetwork) client(t *testing.T) *Client {
-	c := NewClient(ClientConfig{Dial: w.dial})
-	c.names.lookup = func(ctx context.Context, host string) ([]string, error) {
+// names returns a cache that uses the fake network.
+func (w *fakeNetwork) names(t *testing.T) *Names {
+	n := NewNames(nil)
+	n.lookup = func(ctx context.Context, host string) ([]string, error) {
 		w.mu.Lock()
 		w.lookedUp++
 		w.mu.Unlock()
 		return w.lookup(ctx)
 	}
-	c.names.strictLookup = func(ctx context.Context, host string) ([]string, error) {
+	n.strictLookup = func(ctx context.Context, host string) ([]string, error) {
 		if w.strict != nil {
 			return w.strict(ctx)
 		}
 		return w.lookup(ctx)
 	}
-	t.Cleanup(c.Close)
-	return c
+	t.Cleanup(n.Close)
+	return n
 }
 
 func (w *fakeNetwork) dial(ctx context.Context, _, addr string) (net.Conn, error) {
@@ -59,7 +59,7 @@ func (w *fakeNetwork) dial(ctx context.Context, _, addr string) (net.Conn, error
 	case slices.Contains(w.refuses, host):
 		return nil, errors.New("connection refused")
 	}
-	return &closeRecorder{}, nil
+	return &net.TCPConn{}, nil
 }
 
 // resolvesTo returns a lookup that finds addrs immediately.
@@ -84,7 +84,7 @@ func notFound(context.Context) ([]string, error) {
 }
 
 // open connects to web1 with a timeout of one second. It returns the addresses that were dialed, and the time taken.
-func (w *fakeNetwork) open(t *testing.T, c *Client) (dialed []string, took time.Duration, err error) {
+func (w *fakeNetwork) open(t *testing.T, n *Names) (dialed []string, took time.Duration, err error) {
 	t.Helper()
 	w.mu.Lock()
 	w.dialed = nil
@@ -92,7 +92,7 @@ func (w *fakeNetwork) open(t *testing.T, c *Client) (dialed []string, took time.
 	ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 	defer cancel()
 	began := time.Now()
-	_, err = c.connect(ctx, "web1", 1, toAgent)
+	_, err = n.Connect(ctx, w.dial, "web1", 1, ToAgent)
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return slices.Clone(w.dialed), time.Since(began), err
@@ -112,10 +112,10 @@ func TestConnect_names(t *testing.T) {
 	}{
 		"its address answers": {then: &fakeNetwork{lookup: resolvesTo(a)}, dials: []string{a}},
 		"the first address is silent": {then: &fakeNetwork{lookup: resolvesTo(a, b), silent: []string{a}}, dials: []string{a, b},
-			takes: attemptDelay},
+			takes: AttemptDelay},
 		"the first address refuses": {then: &fakeNetwork{lookup: resolvesTo(a, b), refuses: []string{a}}, dials: []string{a, b}},
 		"three are silent": {then: &fakeNetwork{lookup: resolvesTo(a, b, c, d), silent: []string{a, b, c}},
-			dials: []string{a, b, c, d}, takes: 3 * attemptDelay},
+			dials: []string{a, b, c, d}, takes: 3 * AttemptDelay},
 		"all are silent": {then: &fakeNetwork{lookup: resolvesTo(a, b), silent: []string{a, b}},
 			dials: []string{a, b}, takes: time.Second, err: "connect: no answer in time"},
 		"all refuse": {then: &fakeNetwork{lookup: resolvesTo(a, b), refuses: []string{a, b}},
@@ -140,11 +140,11 @@ func TestConnect_names(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				w := test.then
-				client := w.client(t)
+				n := w.names(t)
 				if test.first != "" {
-					client.names.Remember("web1", test.first)
+					n.Remember("web1", test.first)
 				}
-				dialed, took, err := w.open(t, client)
+				dialed, took, err := w.open(t, n)
 				unexpectedErr := test.err == "" && err != nil
 				missingErr := test.err != "" && (err == nil || err.Error() != test.err)
 				if unexpectedErr || missingErr {
@@ -156,7 +156,7 @@ func TestConnect_names(t *testing.T) {
 				if !slices.Equal(dialed, test.dials) || took != test.takes {
 					t.Errorf("dialed were %v, within %v", dialed, took)
 				}
-				if good := client.names.Answered("web1"); err == nil && good != dialed[len(dialed)-1] {
+				if good := n.Answered("web1"); err == nil && good != dialed[len(dialed)-1] {
 					t.Errorf("it remembers %q", good)
 				}
 			})
@@ -169,21 +169,21 @@ func TestConnect_names(t *testing.T) {
 func TestConnect_lookupGoesOn(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := &fakeNetwork{lookup: delayed(5*time.Second, resolvesTo("10.0.0.1"))}
-		c := w.client(t)
+		n := w.names(t)
 		for range 3 {
-			if _, took, err := w.open(t, c); err == nil || took != time.Second {
+			if _, took, err := w.open(t, n); err == nil || took != time.Second {
 				t.Errorf("within %v: %v", took, err)
 			}
 		}
-		_, done, _ := c.names.begin("web1") // joins the running lookup
+		_, done, _ := n.begin("web1") // joins the running lookup
 		<-done
 		if w.lookedUp != 1 {
 			t.Errorf("there were %d lookups", w.lookedUp)
 		}
-		if dialed, took, err := w.open(t, c); err != nil || took != lookupWait || len(dialed) != 1 {
+		if dialed, took, err := w.open(t, n); err != nil || took != lookupWait || len(dialed) != 1 {
 			t.Errorf("dialed were %v, within %v: %v", dialed, took, err)
 		}
-		if _, took, err := w.open(t, c); err != nil || took != 0 { // the same lookup is still under way
+		if _, took, err := w.open(t, n); err != nil || took != 0 { // the same lookup is still under way
 			t.Errorf("within %v: %v", took, err)
 		}
 	})

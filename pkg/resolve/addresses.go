@@ -1,4 +1,4 @@
-package api
+package resolve
 
 import (
 	"context"
@@ -8,23 +8,22 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/resolve"
 	"are-we-alive/pkg/socket"
 )
 
 // Addresses returns the addresses of a node without an agent. A name that has left the DNS has none. If the name
 // servers fail or are slow, it returns the addresses of the last successful lookup. The error is an *awa.PingError.
 func (n *Names) Addresses(ctx context.Context, host string) ([]string, error) {
-	if renewal := resolve.RenewalOf(ctx); renewal != nil && n.isKept.Load() {
+	if renewal := RenewalOf(ctx); renewal != nil && n.isKept.Load() {
 		h := n.renew(ctx, host, renewal)
 		defer n.describeLookup(h, renewal)
 	}
-	if err := n.requireAnswer(ctx, host, toPort); err != nil {
+	if err := n.requireAnswer(ctx, host, ToPort); err != nil {
 		return nil, err
 	}
 	name, lookupDone, patience := n.begin(host)
 	var fallback <-chan time.Time
-	if remembered, _ := n.result(name, toPort); len(remembered) > 0 {
+	if remembered, _ := n.result(name, ToPort); len(remembered) > 0 {
 		fallback = time.After(patience)
 	}
 	select {
@@ -32,7 +31,7 @@ func (n *Names) Addresses(ctx context.Context, host string) ([]string, error) {
 	case <-fallback:
 	case <-ctx.Done():
 	}
-	addrs, err := n.result(name, toPort)
+	addrs, err := n.result(name, ToPort)
 	switch {
 	case len(addrs) > 0:
 		return addrs, nil
@@ -51,10 +50,7 @@ func (n *Names) Dial(ctx context.Context, network, addr string) (net.Conn, error
 	if splitErr != nil || portErr != nil || ipErr == nil || host == "" {
 		return dial(ctx, network, addr)
 	}
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	a := &attempts{dial: dial, port: awa.Port(port), to: toService, done: make(chan *attempt)}
-	conn, err := a.run(ctx, n, host)
+	conn, err := n.Connect(ctx, dial, host, awa.Port(port), ToService)
 	if err != nil {
 		return nil, fmt.Errorf("dial %s %s: %w", network, addr, err)
 	}
@@ -65,7 +61,7 @@ func (n *Names) Dial(ctx context.Context, network, addr string) (net.Conn, error
 // It queues a lookup if one is due.
 //
 // A failed lookup of an agent is left to the caller, because the diagnosis compares it with the agent's own calls.
-func (n *Names) requireAnswer(ctx context.Context, host string, to target) error {
+func (n *Names) requireAnswer(ctx context.Context, host string, to Target) error {
 	if !n.isKept.Load() {
 		return nil
 	}
@@ -73,7 +69,7 @@ func (n *Names) requireAnswer(ctx context.Context, host string, to target) error
 	n.awaitLookup(ctx, h, to)
 	addrs, err := n.result(h, to)
 	switch {
-	case len(addrs) > 0, isNotFound(err), err != nil && to == toAgent:
+	case len(addrs) > 0, isNotFound(err), err != nil && to == ToAgent:
 		return nil
 	case err == nil:
 		err = awa.ErrNotLookedUp
@@ -83,7 +79,7 @@ func (n *Names) requireAnswer(ctx context.Context, host string, to target) error
 
 // awaitLookup waits for the lookup of a kept name: briefly if the name has a result, and otherwise for half of the time,
 // which leaves the rest to the node.
-func (n *Names) awaitLookup(ctx context.Context, h *hostName, to target) {
+func (n *Names) awaitLookup(ctx context.Context, h *hostName, to Target) {
 	done, wait := n.pending(h)
 	if done == nil {
 		return

@@ -1,4 +1,4 @@
-package api
+package resolve
 
 import (
 	"context"
@@ -30,7 +30,7 @@ func TestNames_Addresses(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				w := &fakeNetwork{}
-				names := w.client(t).names
+				names := w.names(t)
 				for i, step := range steps {
 					w.lookup = step.lookup
 					ctx, cancel := context.WithTimeout(t.Context(), time.Second)

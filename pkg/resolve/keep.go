@@ -1,10 +1,8 @@
-package api
+package resolve
 
 import (
 	"context"
 	"time"
-
-	"are-we-alive/pkg/resolve"
 )
 
 // When a kept name is looked up. Only the use of a name causes a lookup, so idle connections cost no queries.
@@ -77,15 +75,15 @@ func (n *Names) relist(hosts map[string]bool) {
 }
 
 // need notes the use of a kept name, and queues a lookup if one is due.
-func (n *Names) need(host string, to target) *hostName {
+func (n *Names) need(host string, to Target) *hostName {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	h := n.getOrAdd(host)
 	now := time.Now()
 	age := now.Sub(h.began)
-	isNewConnection := to != toPort && now.Sub(h.neededAt) >= minRefresh && age >= minRepeat
+	isNewConnection := to != ToPort && now.Sub(h.neededAt) >= minRefresh && age >= minRepeat
 	switch {
-	case to == toAgent && (h.began.IsZero() || isNewConnection):
+	case to == ToAgent && (h.began.IsZero() || isNewConnection):
 		n.enqueue(h, agentLane)
 	case h.began.IsZero(), isNewConnection:
 		n.enqueue(h, firstLane)
@@ -113,7 +111,7 @@ func (n *Names) doubt(h *hostName, attemptBegan time.Time) (done <-chan struct{}
 }
 
 // renew queues a lookup of a kept name if its last one is too old for r, and waits for it as long as r says.
-func (n *Names) renew(ctx context.Context, host string, r *resolve.Renewal) *hostName {
+func (n *Names) renew(ctx context.Context, host string, r *Renewal) *hostName {
 	n.mu.Lock()
 	h := n.getOrAdd(host)
 	switch {
@@ -139,7 +137,7 @@ func (n *Names) renew(ctx context.Context, host string, r *resolve.Renewal) *hos
 }
 
 // describeLookup sets the fields of r that say how the last lookup of a name went.
-func (n *Names) describeLookup(h *hostName, r *resolve.Renewal) {
+func (n *Names) describeLookup(h *hostName, r *Renewal) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	r.LookedUp = h.lookedUp

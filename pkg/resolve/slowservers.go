@@ -1,4 +1,4 @@
-package api
+package resolve
 
 import (
 	"context"
@@ -6,8 +6,6 @@ import (
 	"net"
 	"slices"
 	"time"
-
-	"are-we-alive/pkg/resolve"
 )
 
 // nameServerPatience is how long a name server can take for a query before the next one is asked too. Go's resolver
@@ -32,7 +30,7 @@ func lookupPastSlowServers(ctx context.Context, dial Dial, host string) ([]strin
 	slowServers := make(chan string)
 
 	lookup := func(skipped []string) {
-		resolver := resolve.Resolver{Dial: watchQueries(dial, skipped, slowServers)}
+		resolver := Resolver{Dial: watchQueries(dial, skipped, slowServers)}
 		addrs, err := resolver.LookupHost(ctx, host)
 		if err == nil || len(skipped) == 0 {
 			select {

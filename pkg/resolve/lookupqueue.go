@@ -1,4 +1,4 @@
-package api
+package resolve
 
 import (
 	"slices"

@@ -1,4 +1,4 @@
-package api
+package resolve
 
 import (
 	"context"
@@ -12,27 +12,28 @@ import (
 )
 
 const (
-	// attemptDelay is the delay before a host's next address is tried in parallel (RFC 8305, section 5, Connection
+	// AttemptDelay is the delay before a host's next address is tried in parallel (RFC 8305, section 5, Connection
 	// Attempt Delay).
-	attemptDelay = 250 * time.Millisecond
-	// addressesAtOnce limits the parallel attempts. Client.open acquires this many permits.
-	addressesAtOnce = 2
+	AttemptDelay = 250 * time.Millisecond
+	// AddressesAtOnce limits the parallel attempts. A caller that counts its descriptors needs this many.
+	AddressesAtOnce = 2
 )
 
-// target is what a connection is for. It decides whether a name that has left the DNS still has addresses; see Names.
-type target int
+// Target is what a connection is for. It decides whether a name that has left the DNS still has addresses; see Names.
+type Target int
 
+// The targets.
 const (
-	toAgent target = iota
-	toPort         // of a node without an agent, which needs its address for each probe
-	toService
+	ToAgent Target = iota
+	ToPort         // of a node without an agent, which needs its address for each probe
+	ToService
 )
 
-// connect opens a connection to a host: an address, or a name, whose addresses are
-// tried one after the other. The error is an *awa.PingError.
-func (c *Client) connect(ctx context.Context, host string, port awa.Port, to target) (net.Conn, error) {
+// Connect opens a connection to a host: an address, or a name, whose addresses are tried one after the other. The error is
+// an *awa.PingError.
+func (n *Names) Connect(ctx context.Context, dial Dial, host string, port awa.Port, to Target) (net.Conn, error) {
 	if _, err := netip.ParseAddr(host); err == nil {
-		conn, err := c.cfg.Dial(ctx, "tcp", awa.Addr(host, port))
+		conn, err := dial(ctx, "tcp", awa.Addr(host, port))
 		if err != nil {
 			return nil, socket.ConnectError(err, awa.Addr(host, port))
 		}
@@ -40,15 +41,15 @@ func (c *Client) connect(ctx context.Context, host string, port awa.Port, to tar
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	a := &attempts{dial: c.cfg.Dial, port: port, to: to, done: make(chan *attempt)}
-	return a.run(ctx, c.names, host)
+	a := &attempts{dial: dial, port: port, to: to, done: make(chan *attempt)}
+	return a.run(ctx, n, host)
 }
 
 // attempts tracks the connection attempts to a host name's addresses.
 type attempts struct {
 	dial    Dial
 	port    awa.Port
-	to      target
+	to      Target
 	addrs   []string   // all that are known so far
 	tried   int        // how many of them
 	running []*attempt // the oldest first
@@ -72,11 +73,11 @@ func (a *attempts) run(ctx context.Context, names *Names, host string) (net.Conn
 	name, lookupDone, patience := names.begin(host)
 	remembered, _ := names.result(name, a.to)
 	fallback := time.After(patience)
-	next := time.NewTicker(attemptDelay)
+	next := time.NewTicker(AttemptDelay)
 	defer next.Stop()
 	failure := error(&awa.PingError{Stage: awa.StageResolve, Err: socket.ErrNoAnswer})
 	var keptLookupDone <-chan struct{}
-	followsMoves := a.to != toPort && names.isKept.Load()
+	followsMoves := a.to != ToPort && names.isKept.Load()
 	if followsMoves {
 		keptLookupDone, _ = names.pending(name)
 	}
@@ -156,7 +157,7 @@ func (a *attempts) try(ctx context.Context) {
 	if a.tried == len(a.addrs) {
 		return
 	}
-	if len(a.running) == addressesAtOnce {
+	if len(a.running) == AddressesAtOnce {
 		a.running[0].cancel()
 		a.running = a.running[1:]
 	}

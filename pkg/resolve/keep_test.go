@@ -1,4 +1,4 @@
-package api
+package resolve
 
 import (
 	"context"
@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/resolve"
 	"are-we-alive/test/support/testaid"
 )
 
@@ -74,7 +73,7 @@ func (k *keptNames) wantAfter(d time.Duration, want string, hosts ...string) {
 }
 
 // use needs the address of each name every 5 s for a time, as the probes do, and returns how many lookups that costs.
-func (k *keptNames) use(d time.Duration, to target, hosts ...string) (lookups int) {
+func (k *keptNames) use(d time.Duration, to Target, hosts ...string) (lookups int) {
 	k.locked(func() {
 		lookups = -len(k.lookups)
 		if hosts == nil {
@@ -104,8 +103,8 @@ func (k *keptNames) known() (count int) {
 func TestKeep_unusedNamesCostNoQueries(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		k := keepNames(t, 50, resolvesTo("10.0.0.1"))
-		k.use(5*time.Second, toAgent, "web1")
-		if got := k.use(24*time.Hour, toAgent, []string{}...); got != 0 || k.known() != 1 {
+		k.use(5*time.Second, ToAgent, "web1")
+		if got := k.use(24*time.Hour, ToAgent, []string{}...); got != 0 || k.known() != 1 {
 			t.Errorf("an idle day costs %d lookups and leaves %d addresses, want 0 and 1", got, k.known())
 		}
 	})
@@ -115,9 +114,9 @@ func TestKeep_firstLookupsAreNotPaced(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		k := keepNames(t, 1000, delayed(20*time.Millisecond, resolvesTo("10.0.0.1")))
 		for host := range k.listed {
-			k.need(host, toPort)
+			k.need(host, ToPort)
 		}
-		k.need("agent", toAgent)
+		k.need("agent", ToAgent)
 		<-time.After(200 * time.Millisecond)
 		if got := k.known(); got < 300 || len(k.Remembered("agent")) == 0 {
 			t.Errorf("after 0.2 s, %d names have an address and the agent %v, want 300 and one", got, k.Remembered("agent"))
@@ -127,7 +126,7 @@ func TestKeep_firstLookupsAreNotPaced(t *testing.T) {
 		if k.known()*queriesPerLookup > piHoleLimit {
 			t.Errorf("%d names were looked up in a minute, want at most %d queries", k.known(), piHoleLimit)
 		}
-		k.use(4*time.Minute, toPort)
+		k.use(4*time.Minute, ToPort)
 		if k.known() != 1000 {
 			t.Errorf("%d names have an address after 5 min, want all", k.known())
 		}
@@ -152,9 +151,9 @@ func TestKeep_backsOffFromAResolverThatDrops(t *testing.T) {
 			return answer(ctx)
 		})
 		for range 30 {
-			k.use(5*time.Second, toPort)
+			k.use(5*time.Second, ToPort)
 			for host := range k.listed {
-				if _, err := k.result(k.need(host, toPort), toPort); err != nil {
+				if _, err := k.result(k.need(host, ToPort), ToPort); err != nil {
 					t.Fatalf("%s has the error %v, want it to wait for another lookup", host, err)
 				}
 			}
@@ -175,8 +174,8 @@ func TestKeep_brokenNameDelaysNoOther(t *testing.T) {
 			}
 			return resolvesTo("10.0.0.1")(ctx)
 		})
-		k.use(5*time.Minute, toPort, "broken")
-		k.use(5*time.Second, toPort)
+		k.use(5*time.Minute, ToPort, "broken")
+		k.use(5*time.Second, ToPort)
 		if got := k.known(); got != 200 {
 			t.Errorf("%d names have an address after 5 s, want all 200", got)
 		}
@@ -191,12 +190,12 @@ func TestKeep_deadNodesDelayNoMove(t *testing.T) {
 				k.listed[fmt.Sprint("web", i)] = true
 			}
 		})
-		k.use(3*time.Minute, toPort)
+		k.use(3*time.Minute, ToPort)
 		k.locked(func() {
 			k.listed["web200"] = true
 			k.answer = resolvesTo("10.0.0.2")
 		})
-		k.use(5*time.Second, toPort)
+		k.use(5*time.Second, ToPort)
 		k.wantAfter(0, "[10.0.0.2]", "web200")
 	})
 }
@@ -205,9 +204,9 @@ func TestKeep_constantUseCostsFewQueries(t *testing.T) {
 	for _, count := range []int{5, 50, 500} {
 		synctest.Test(t, func(t *testing.T) {
 			k := keepNames(t, count, resolvesTo("10.0.0.1"))
-			k.use(2*time.Minute, toPort)
+			k.use(2*time.Minute, ToPort)
 			k.locked(func() { k.answer = resolvesTo("10.0.0.2") })
-			if got := k.use(time.Hour, toPort); got > 1000 {
+			if got := k.use(time.Hour, ToPort); got > 1000 {
 				t.Errorf("%d names cost %d lookups in an hour, want at most 1000", count, got)
 			}
 			k.wantAfter(0, "[10.0.0.2]")
@@ -221,9 +220,9 @@ func TestKeep_fewNamesAreFollowedWithinAMinute(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			k := keepNames(t, 7, resolvesTo("10.0.0.1"))
-			k.use(10*time.Second, toPort)
+			k.use(10*time.Second, ToPort)
 			k.locked(func() { k.answer = answer })
-			k.use(40*time.Second, toPort)
+			k.use(40*time.Second, ToPort)
 			k.wantAfter(0, want)
 		})
 	}
@@ -232,9 +231,9 @@ func TestKeep_fewNamesAreFollowedWithinAMinute(t *testing.T) {
 func TestKeep_newConnectionLooksUpOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		k := keepNames(t, 200, resolvesTo("10.0.0.1"))
-		k.use(5*time.Second, toAgent, "web1")
+		k.use(5*time.Second, ToAgent, "web1")
 		<-time.After(time.Minute)
-		if got := k.use(10*time.Minute, toAgent, "web1"); got != 1 {
+		if got := k.use(10*time.Minute, ToAgent, "web1"); got != 1 {
 			t.Errorf("an agent that stays away for 10 min costs %d lookups, want 1", got)
 		}
 	})
@@ -246,15 +245,14 @@ func TestKeep_addressThatStopsAnsweringIsLookedUpOnce(t *testing.T) {
 		connect := func(serverAt string) error {
 			ctx, cancel := context.WithTimeout(t.Context(), 700*time.Millisecond)
 			defer cancel()
-			a := &attempts{port: 22, to: toAgent, done: make(chan *attempt)}
-			a.dial = func(ctx context.Context, _, addr string) (net.Conn, error) {
+			dial := func(ctx context.Context, _, addr string) (net.Conn, error) {
 				if addr == serverAt {
 					return nil, nil
 				}
 				<-ctx.Done()
 				return nil, ctx.Err()
 			}
-			_, err := a.run(ctx, k.Names, "web1")
+			_, err := k.Connect(ctx, dial, "web1", 22, ToAgent)
 			return err
 		}
 		testaid.NoError(t, connect("10.0.0.1:22"))
@@ -278,11 +276,11 @@ func TestKeep_addressThatStopsAnsweringIsLookedUpOnce(t *testing.T) {
 func TestKeep_urgentNamesAreFollowedAndStarveNobody(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		k := keepNames(t, 300, resolvesTo("10.0.0.1"))
-		k.use(time.Minute, toPort)
+		k.use(time.Minute, ToPort)
 		k.locked(func() { k.listed["web77"] = true })
-		k.use(10*time.Second, toPort)
+		k.use(10*time.Second, ToPort)
 		k.locked(func() { k.answer = resolvesTo("10.0.0.2") })
-		k.use(5*time.Second, toPort)
+		k.use(5*time.Second, ToPort)
 		k.wantAfter(0, "[10.0.0.2]", "web77")
 		k.locked(func() {
 			for i := range 250 {
@@ -290,7 +288,7 @@ func TestKeep_urgentNamesAreFollowedAndStarveNobody(t *testing.T) {
 			}
 		})
 		const fiveQueriesASecond = 25 * 60 * 5 / queriesPerLookup
-		if got := k.use(25*time.Minute, toPort); got > fiveQueriesASecond {
+		if got := k.use(25*time.Minute, ToPort); got > fiveQueriesASecond {
 			t.Errorf("250 silent nodes cost %d lookups in 25 min, want at most %d", got, fiveQueriesASecond)
 		}
 		k.wantAfter(0, "[10.0.0.2]")
@@ -307,7 +305,7 @@ func TestKeep_nodeWithoutAddressIsNotTried(t *testing.T) {
 				t.Errorf("Addresses without a name server: %v, want awa.ErrCantPing", err)
 			}
 			k.locked(func() { k.answer = resolvesTo("10.0.0.1") })
-			k.use(15*time.Second, toPort)
+			k.use(15*time.Second, ToPort)
 			k.wantAfter(0, "[10.0.0.1]")
 		})
 	}
@@ -317,7 +315,7 @@ func TestKeep_nodeWithoutAddressIsNotTried(t *testing.T) {
 func TestNames_halfAnAnswerLosesNoAddress(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := &fakeNetwork{lookup: resolvesTo("2001:db8::1"), strict: serverFailure}
-		names := w.client(t).names
+		names := w.names(t)
 		names.Remember("web1", "10.0.0.1")
 		if got, err := names.Addresses(t.Context(), "web1"); !slices.Contains(got, "10.0.0.1") {
 			t.Errorf("Addresses = %v, %v, want 10.0.0.1", got, err)
@@ -329,7 +327,7 @@ func TestNames_Dial_usesAllRememberedAddresses(t *testing.T) {
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
 	testaid.NoError(t, err)
 	defer ln.Close()
-	names := (&fakeNetwork{lookup: serverFailure}).client(t).names
+	names := (&fakeNetwork{lookup: serverFailure}).names(t)
 	names.Remember("push.test", "127.0.0.2")
 	names.Remember("push.test", "127.0.0.1")
 	names.Keep(func() map[string]bool { return nil })
@@ -349,8 +347,8 @@ func TestKeep_renewalLooksUpAgain(t *testing.T) {
 			}
 		})
 		k.wantAfter(time.Minute, "[10.0.0.1]", "web1")
-		renewal := resolve.Renewal{Before: time.Now(), Wait: 2 * time.Second}
-		addrs, _ := k.Addresses(resolve.WithRenewal(t.Context(), &renewal), "web1")
+		renewal := Renewal{Before: time.Now(), Wait: 2 * time.Second}
+		addrs, _ := k.Addresses(WithRenewal(t.Context(), &renewal), "web1")
 		if fmt.Sprint(addrs) != "[10.0.0.2]" || !renewal.LookedUp.Equal(renewal.Before) || renewal.HasFailed {
 			t.Errorf("got %v and %+v, want the address of a new lookup", addrs, renewal)
 		}

@@ -1,4 +1,4 @@
-package api
+package resolve
 
 import (
 	"context"
@@ -6,8 +6,6 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"are-we-alive/pkg/awa"
 )
 
 func serverFailure(context.Context) ([]string, error) {
@@ -15,19 +13,17 @@ func serverFailure(context.Context) ([]string, error) {
 }
 
 // probePort connects to a port of web1, and returns the error's text, or "".
-func probePort(t *testing.T, c *Client) string {
+func (w *fakeNetwork) probePort(t *testing.T, n *Names) string {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 	defer cancel()
-	result := make(chan error)
-	c.StartConnect(ctx, "web1", []awa.Port{22}, func(err error) { result <- err })
-	if err := <-result; err != nil {
+	if _, err := n.Connect(ctx, w.dial, "web1", 22, ToPort); err != nil {
 		return err.Error()
 	}
 	return ""
 }
 
 // A port is not probed at the last address of a name that has left the DNS. A name server that fails changes nothing.
-func TestStartConnect_lastAddress(t *testing.T) {
+func TestConnect_lastAddress(t *testing.T) {
 	const gone, broken = "resolve: no such host", "resolve: name server 10.0.0.53: server misbehaving"
 	type step struct {
 		lookup func(context.Context) ([]string, error)
@@ -48,16 +44,16 @@ func TestStartConnect_lastAddress(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				w := &fakeNetwork{}
-				c := w.client(t)
-				c.names.Remember("web1", "10.0.0.1") // as after a restart
+				n := w.names(t)
+				n.Remember("web1", "10.0.0.1") // as after a restart
 				for i, step := range steps {
 					w.lookup, w.strict = step.lookup, step.strict
-					if got := probePort(t, c); got != step.err {
+					if got := w.probePort(t, n); got != step.err {
 						t.Errorf("probe %d: the error is %q, want %q", i, got, step.err)
 					}
 					time.Sleep(30 * time.Second) // fake time: the lookup ends
 					synctest.Wait()
-					if _, _, err := w.open(t, c); err != nil {
+					if _, _, err := w.open(t, n); err != nil {
 						t.Errorf("after probe %d, an agent of that name is not reached: %v", i, err)
 					}
 					time.Sleep(30 * time.Second) // fake time

@@ -1,4 +1,4 @@
-package api
+package resolve
 
 import (
 	"context"
@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/resolve"
 	"are-we-alive/pkg/socket"
 )
 
@@ -109,11 +108,11 @@ func NewNames(log *slog.Logger) *Names {
 	}
 	n.lookup = func(ctx context.Context, host string) ([]string, error) {
 		if n.isKept.Load() { // it has addresses to use meanwhile, and its queries are paced
-			return resolve.Resolver{Dial: counted}.LookupHost(ctx, host)
+			return Resolver{Dial: counted}.LookupHost(ctx, host)
 		}
 		return lookupPastSlowServers(ctx, dial, host)
 	}
-	n.strictLookup = resolve.Resolver{Dial: counted, IsStrict: true}.LookupHost
+	n.strictLookup = Resolver{Dial: counted, IsStrict: true}.LookupHost
 	return n
 }
 
@@ -351,10 +350,10 @@ func (n *Names) logRemembered(host string, h *hostName) {
 }
 
 // result returns a host's addresses, in the order to try them, and the last lookup's error.
-func (n *Names) result(h *hostName, to target) ([]string, error) {
+func (n *Names) result(h *hostName, to Target) ([]string, error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if h.gone && to != toAgent {
+	if h.gone && to != ToAgent {
 		return nil, h.err
 	}
 	return inOrder(h.addrs, h.lastAnswered), h.err
