@@ -14,10 +14,6 @@ import (
 // Addresses returns the addresses of a node without an agent. A name that has left the DNS has none. If the name
 // servers fail or are slow, it returns the addresses of the last successful lookup. The error is an *awa.PingError.
 func (n *Names) Addresses(ctx context.Context, host string) ([]string, error) {
-	if renewal := RenewalOf(ctx); renewal != nil && n.isKept.Load() {
-		h := n.renew(ctx, host, renewal)
-		defer n.describeLookup(h, renewal)
-	}
 	if err := n.requireAnswer(ctx, host, ToPort); err != nil {
 		return nil, err
 	}

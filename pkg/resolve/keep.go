@@ -1,7 +1,6 @@
 package resolve
 
 import (
-	"context"
 	"time"
 )
 
@@ -108,41 +107,6 @@ func (n *Names) doubt(h *hostName, attemptBegan time.Time) (done <-chan struct{}
 	}
 	h.isAnswering = false
 	return h.done
-}
-
-// renew queues a lookup of a kept name if its last one is too old for r, and waits for it as long as r says.
-func (n *Names) renew(ctx context.Context, host string, r *Renewal) *hostName {
-	n.mu.Lock()
-	h := n.getOrAdd(host)
-	switch {
-	case !h.began.Before(r.Before):
-	case r.Wait > 0 && n.queue.remove(h, repeatLane): // it would wait for all other names there
-		n.queue.add(h, firstLane)
-		n.wakeKeeper()
-	case r.Wait > 0, h.began.IsZero():
-		n.enqueue(h, firstLane)
-	default:
-		n.enqueue(h, repeatLane)
-	}
-	done := h.done
-	n.mu.Unlock()
-	if done != nil {
-		select {
-		case <-done:
-		case <-time.After(r.Wait):
-		case <-ctx.Done():
-		}
-	}
-	return h
-}
-
-// describeLookup sets the fields of r that say how the last lookup of a name went.
-func (n *Names) describeLookup(h *hostName, r *Renewal) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	r.LookedUp = h.lookedUp
-	r.HasFailed = h.err != nil && !isNotFound(h.err)
-	r.UsedNameServer = h.hasQueried.Load()
 }
 
 // resultLasts returns how long the last lookup serves a name that is in use. The caller holds mu.

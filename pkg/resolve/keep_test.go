@@ -348,9 +348,9 @@ func TestKeep_renewalLooksUpAgain(t *testing.T) {
 		})
 		k.wantAfter(time.Minute, "[10.0.0.1]", "web1")
 		renewal := Renewal{Before: time.Now(), Wait: 2 * time.Second}
-		addrs, _ := k.Addresses(WithRenewal(t.Context(), &renewal), "web1")
-		if fmt.Sprint(addrs) != "[10.0.0.2]" || !renewal.LookedUp.Equal(renewal.Before) || renewal.HasFailed {
-			t.Errorf("got %v and %+v, want the address of a new lookup", addrs, renewal)
+		addrs, last, _ := k.Renew(t.Context(), "web1", renewal)
+		if fmt.Sprint(addrs) != "[10.0.0.2]" || !last.Began.Equal(renewal.Before) || last.HasFailed {
+			t.Errorf("got %v and %+v, want the address of a new lookup", addrs, last)
 		}
 	})
 }

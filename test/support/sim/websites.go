@@ -59,10 +59,10 @@ func (w *World) SetDomain(website string, up bool) {
 }
 
 // lookUpWebsite implements probe.Lookup.
-func (p *process) lookUpWebsite(ctx context.Context, host string, renewal *resolve.Renewal) ([]string, error) {
-	addrs, err := p.names.Addresses(resolve.WithRenewal(ctx, renewal), host)
-	renewal.UsedNameServer = true // resolve.Names sees only the queries of the system's resolver
-	return addrs, err
+func (p *process) lookUpWebsite(ctx context.Context, host string, r resolve.Renewal) ([]string, resolve.LastLookup, error) {
+	addrs, last, err := p.names.Renew(ctx, host, r)
+	last.UsedNameServer = true // resolve.Names sees only the queries of the system's resolver
+	return addrs, last, err
 }
 
 // serverAt implements probe.Config.ServerAt.
