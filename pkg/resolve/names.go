@@ -23,9 +23,9 @@ import (
 // If a name has left the DNS, its last addresses are used only for agents. An agent says who it is, but an open port
 // can belong to any server that has taken over the address.
 type Names struct {
-	lookup func(ctx context.Context, host string) ([]string, error)
-	// strictLookup is like lookup, but fails if any of its queries does.
-	strictLookup func(ctx context.Context, host string) ([]string, error)
+	// lookup asks the name service, with r unless UseLookup has replaced it.
+	lookup func(ctx context.Context, r Resolver, host string) ([]string, error)
+	dial   Dial // connects to a name server
 
 	ctx   context.Context // ends when it is closed
 	close context.CancelFunc
@@ -92,45 +92,27 @@ func NewNames(log *slog.Logger) *Names {
 		hosts: map[string]*hostName{},
 		log:   log,
 	}
-	dial := net.DefaultResolver.Dial
-	if dial == nil {
-		dial = new(net.Dialer).DialContext
+	n.dial = net.DefaultResolver.Dial
+	if n.dial == nil {
+		n.dial = new(net.Dialer).DialContext
 	}
-	// Go's resolver dials once for each query, so this counts search domains and repeats too.
-	counted := func(ctx context.Context, network, addr string) (net.Conn, error) {
-		if ctx.Value(isPacedKey{}) == true {
-			n.countQuery()
+	n.lookup = func(ctx context.Context, r Resolver, host string) ([]string, error) {
+		if r.IsStrict || n.isKept.Load() { // a kept name has addresses to use meanwhile, and its queries are paced
+			return r.LookupHost(ctx, host)
 		}
-		if h, ok := ctx.Value(hostNameKey{}).(*hostName); ok {
-			h.hasQueried.Store(true)
-		}
-		return dial(ctx, network, addr)
+		return lookupPastSlowServers(ctx, r.Dial, host)
 	}
-	n.lookup = func(ctx context.Context, host string) ([]string, error) {
-		if n.isKept.Load() { // it has addresses to use meanwhile, and its queries are paced
-			return Resolver{Dial: counted}.LookupHost(ctx, host)
-		}
-		return lookupPastSlowServers(ctx, dial, host)
-	}
-	n.strictLookup = Resolver{Dial: counted, IsStrict: true}.LookupHost
 	return n
 }
 
-// isPacedKey is the key of a lookup's context that says whether its queries count toward the pace.
-type isPacedKey struct{}
-
-// hostNameKey is the key of a lookup's context that has its *hostName.
-type hostNameKey struct{}
-
 // Lookup returns the addresses of host from the name service, without using or changing the cache.
 func (n *Names) Lookup(ctx context.Context, host string) ([]string, error) {
-	return n.lookup(ctx, host)
+	return n.lookup(ctx, Resolver{Dial: n.dial}, host)
 }
 
 // UseLookup replaces the system's resolver. Call it before any other method.
 func (n *Names) UseLookup(lookup func(ctx context.Context, host string) ([]string, error)) {
-	n.lookup = lookup
-	n.strictLookup = lookup
+	n.lookup = func(ctx context.Context, _ Resolver, host string) ([]string, error) { return lookup(ctx, host) }
 }
 
 // Close ends the lookups that are under way, and all later ones.
@@ -271,18 +253,25 @@ func (n *Names) run(h *hostName, known bool) {
 
 // resolve asks the name servers.
 func (n *Names) resolve(h *hostName, isPaced bool) (addrs []string, err error) {
-	ctx := context.WithValue(context.WithValue(n.ctx, isPacedKey{}, isPaced), hostNameKey{}, h)
-	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
+	// Go's resolver dials once for each query, so this counts search domains and repeats too.
+	counted := func(ctx context.Context, network, addr string) (net.Conn, error) {
+		if isPaced {
+			n.countQuery()
+		}
+		h.hasQueried.Store(true)
+		return n.dial(ctx, network, addr)
+	}
+	ctx, cancel := context.WithTimeout(n.ctx, lookupTimeout)
 	defer cancel()
 	host := h.host
 	err = context.DeadlineExceeded
 	select {
 	case n.slots <- struct{}{}:
-		addrs, err = n.lookup(ctx, host)
+		addrs, err = n.lookup(ctx, Resolver{Dial: counted}, host)
 		if n.isBadNews(h, addrs, err) {
 			// A lookup has several queries, for search domains and address families.
 			// A denial of one query can hide that the query for the real name failed.
-			addrs, err = n.strictLookup(ctx, host)
+			addrs, err = n.lookup(ctx, Resolver{Dial: counted, IsStrict: true}, host)
 		}
 		<-n.slots
 	case <-ctx.Done():

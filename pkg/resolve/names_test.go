@@ -31,14 +31,12 @@ type fakeNetwork struct {
 // names returns a cache that uses the fake network.
 func (w *fakeNetwork) names(t *testing.T) *Names {
 	n := NewNames(nil)
-	n.lookup = func(ctx context.Context, host string) ([]string, error) {
-		w.mu.Lock()
-		w.lookedUp++
-		w.mu.Unlock()
-		return w.lookup(ctx)
-	}
-	n.strictLookup = func(ctx context.Context, host string) ([]string, error) {
-		if w.strict != nil {
+	n.lookup = func(ctx context.Context, r Resolver, _ string) ([]string, error) {
+		if !r.IsStrict {
+			w.mu.Lock()
+			w.lookedUp++
+			w.mu.Unlock()
+		} else if w.strict != nil {
 			return w.strict(ctx)
 		}
 		return w.lookup(ctx)
@@ -197,8 +195,7 @@ func TestNames_log(t *testing.T) {
 		defer n.Close()
 		silent := &net.DNSError{Err: "i/o timeout", Server: "10.0.0.53:53", IsTimeout: true}
 		answers := error(nil)
-		n.lookup = func(context.Context, string) ([]string, error) { return []string{"10.0.0.1"}, answers }
-		n.strictLookup = n.lookup
+		n.UseLookup(func(context.Context, string) ([]string, error) { return []string{"10.0.0.1"}, answers })
 		lookUp := func(hosts ...string) {
 			for _, host := range hosts {
 				h, done, _ := n.begin(host)
