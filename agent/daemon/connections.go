@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"net"
+	"time"
 
 	"are-we-alive/agent/watch"
 	"are-we-alive/pkg/api"
@@ -13,7 +14,8 @@ import (
 // knock implements watch.Config.Knock. For a name, it uses the address of the last connection, which needs no lookup.
 func (d *Daemon) knock(ctx context.Context, addr string, done func(error)) {
 	host, port, _ := awa.ParseAddr(d.reroute(addr), awa.DefaultPort) // a ping of this address was just answered
-	d.pings.StartConnect(ctx, cmp.Or(d.names.Answered(host), host), []awa.Port{port}, done)
+	host = cmp.Or(d.names.Answered(host), host)
+	d.pings.StartConnect(ctx, host, []awa.Port{port}, func(_ time.Duration, err error) { done(err) })
 }
 
 // peers implements replica.Peers. The calls that always open a connection go through watch.Monitor.Connect.

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/socket"
 )
 
 const (
@@ -59,9 +58,8 @@ func (a *attempt) start(life context.Context, deadline time.Time) {
 func (a *attempt) connect(port awa.Port) {
 	a.connecting++
 	began := time.Now()
-	var handshake time.Duration // unlike the whole call, it has no name lookup and no wait for a processor
-	ctx := socket.WithHandshakeReport(a.ctx, func(rtt time.Duration) { handshake = rtt })
-	a.cfg.Connect(ctx, a.call.Node.Host, []awa.Port{port}, func(err error) {
+	a.cfg.Connect(a.ctx, a.call.Node.Host, []awa.Port{port}, func(handshake time.Duration, err error) {
+		// Unlike the whole call, the handshake has no name lookup and no wait for a processor.
 		a.update(func() { a.connected(port, cmp.Or(handshake, time.Since(began)), err) })
 	})
 }

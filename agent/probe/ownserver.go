@@ -38,8 +38,8 @@ func (cfg Config) withoutOwnServer() Config {
 		return &awa.PingError{Stage: awa.StageReply, Err: ownServerError(why)}
 	}
 	guarded := cfg
-	guarded.Connect = func(ctx context.Context, host string, ports []awa.Port, done func(error)) {
-		cfg.Connect(ctx, host, ports, func(err error) { done(outcome(host, err)) })
+	guarded.Connect = func(ctx context.Context, host string, ports []awa.Port, done func(time.Duration, error)) {
+		cfg.Connect(ctx, host, ports, func(handshake time.Duration, err error) { done(handshake, outcome(host, err)) })
 	}
 	guarded.Echo = func(ctx context.Context, host string, sent func(), done func(time.Duration, error)) {
 		sentToNode := func() {

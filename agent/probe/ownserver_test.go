@@ -75,8 +75,8 @@ func TestProbers_ownServerIsPaced(t *testing.T) {
 
 func TestProbers_nameThatLedHereIsGone(t *testing.T) {
 	withHost(t, ssh, func(h *host) {
-		connect := func(_ context.Context, _ string, _ []awa.Port, done func(error)) {
-			go done(&awa.PingError{Stage: awa.StageResolve, Err: awa.ErrNoSuchHost})
+		connect := func(_ context.Context, _ string, _ []awa.Port, done func(time.Duration, error)) {
+			go done(0, &awa.PingError{Stage: awa.StageResolve, Err: awa.ErrNoSuchHost})
 		}
 		leadsHere := func(string) string { return "it resolved to 127.0.1.1" }
 		h.table = probe.NewTable(h.Context(), probe.Config{Connect: connect, Echo: h.echo, LeadsHere: leadsHere})

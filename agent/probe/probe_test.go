@@ -12,7 +12,6 @@ import (
 
 	"are-we-alive/agent/probe"
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/socket"
 )
 
 // errSilent makes a fake port or ping give no answer.
@@ -39,12 +38,12 @@ func withHost(t *testing.T, ports []awa.Port, test func(h *host)) {
 	})
 }
 
-func (h *host) connect(ctx context.Context, _ string, ports []awa.Port, done func(error)) {
+func (h *host) connect(ctx context.Context, _ string, ports []awa.Port, done func(time.Duration, error)) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.tried = append(h.tried, ports...)
 	answer := h.ports[ports[0]]
-	go func() { done(deliver(ctx, answer)) }()
+	go func() { done(0, deliver(ctx, answer)) }()
 }
 
 func (h *host) echo(ctx context.Context, _ string, sent func(), done func(time.Duration, error)) {
@@ -234,11 +233,8 @@ func TestTCP_roundTripIsThatOfHandshake(t *testing.T) {
 	const wholeCall = 300 * time.Millisecond // as with a slow name server
 	for handshake, want := range map[time.Duration]time.Duration{time.Millisecond: time.Millisecond, 0: wholeCall} {
 		withHost(t, []awa.Port{22}, func(h *host) {
-			connect := func(ctx context.Context, _ string, _ []awa.Port, done func(error)) {
-				time.AfterFunc(wholeCall, func() {
-					socket.ReportHandshake(ctx, handshake)
-					done(nil)
-				})
+			connect := func(_ context.Context, _ string, _ []awa.Port, done func(time.Duration, error)) {
+				time.AfterFunc(wholeCall, func() { done(handshake, nil) })
 			}
 			h.table = probe.NewTable(h.Context(), probe.Config{Connect: connect, Echo: h.echo})
 			if r := h.probe(3 * time.Second); r.Err != nil || r.RTT != want {

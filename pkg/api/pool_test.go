@@ -119,7 +119,7 @@ func TestClient_MaxHeld(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		c.StartPing(ctx, "127.0.0.1:1", false, func(awa.Self, error) {})
 		wantIdle(0, 4)
-		c.StartConnect(ctx, "127.0.0.1", []awa.Port{1, 2}, func(error) {})
+		c.StartConnect(ctx, "127.0.0.1", []awa.Port{1, 2}, func(time.Duration, error) {})
 		wantIdle(0, 2)
 		wantIdle(1, 2)
 		cancel()

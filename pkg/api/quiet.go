@@ -13,22 +13,11 @@ import (
 // Linux holds the ACK back for 200 ms, so the socket must be closed right after it connects. Other systems send the
 // ACK immediately, and the program can see a connection that is reset.
 
-// probeKey is the context key that asProbe sets.
-type probeKey struct{}
-
-// asProbe marks ctx, so that each socket that is opened with it is quiet, whichever address of a name it is for.
-func asProbe(ctx context.Context) context.Context { return context.WithValue(ctx, probeKey{}, true) }
-
-func isProbe(ctx context.Context) bool { return ctx.Value(probeKey{}) != nil }
-
-// dialSocket is the default Dial.
-func dialSocket(ctx context.Context, network, addr string) (net.Conn, error) {
-	var dialer net.Dialer
-	if isProbe(ctx) {
-		dialer.KeepAlive = -1
-		dialer.Control = func(_, _ string, raw syscall.RawConn) error {
-			return raw.Control(func(fd uintptr) { makeQuiet(int(fd)) })
-		}
+// dialQuietly is the default Dial of probes.
+func dialQuietly(ctx context.Context, network, addr string) (net.Conn, error) {
+	dialer := net.Dialer{KeepAlive: -1}
+	dialer.Control = func(_, _ string, raw syscall.RawConn) error {
+		return raw.Control(func(fd uintptr) { makeQuiet(int(fd)) })
 	}
 	return dialer.DialContext(ctx, network, addr)
 }

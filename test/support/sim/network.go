@@ -149,11 +149,11 @@ func (p *process) startKnock(ctx context.Context, addr string, done func(error))
 }
 
 // startConnect implements probe.Connect.
-func (p *process) startConnect(ctx context.Context, host string, _ []awa.Port, done func(error)) {
+func (p *process) startConnect(ctx context.Context, host string, _ []awa.Port, done func(time.Duration, error)) {
 	p.checkMayProbe(host)
 	go func() {
 		if p.state().lacksDescriptors {
-			done(failed(awa.StageConnect, awa.ErrShortage))
+			done(0, failed(awa.StageConnect, awa.ErrShortage))
 			return
 		}
 		err := p.connect(ctx, host)
@@ -162,7 +162,7 @@ func (p *process) startConnect(ctx context.Context, host string, _ []awa.Port, d
 			probe.Answered = time.Now()
 		}
 		p.w.noteProbe(host, probe)
-		done(err)
+		done(0, err)
 	}()
 }
 
