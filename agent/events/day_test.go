@@ -15,6 +15,7 @@ import (
 	"are-we-alive/agent/list/store"
 	"are-we-alive/agent/watch"
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/socket"
 	"are-we-alive/test/support/testaid"
 )
 
@@ -33,7 +34,7 @@ type fakeNode struct {
 	started time.Time
 }
 
-func (w *fakeNetwork) StartPing(_ context.Context, addr string, _ bool, done func(awa.Self, error)) {
+func (w *fakeNetwork) StartPing(_ context.Context, addr string, _ *socket.Attempt, done func(awa.Self, error)) {
 	go func() { done(w.ping(addr)) }()
 }
 

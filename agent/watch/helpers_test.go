@@ -15,6 +15,7 @@ import (
 
 	"are-we-alive/agent/watch"
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/socket"
 	"are-we-alive/test/support/testaid"
 )
 
@@ -234,8 +235,8 @@ func (s *scene) pings(nodes ...awa.Node) (all int) {
 	return all
 }
 
-func (s *scene) StartPing(ctx context.Context, addr string, fresh bool, done func(awa.Self, error)) {
-	go func() { done(s.Ping(ctx, addr, fresh)) }()
+func (s *scene) StartPing(ctx context.Context, addr string, a *socket.Attempt, done func(awa.Self, error)) {
+	go func() { done(s.Ping(ctx, addr, a.IsFresh)) }()
 }
 
 func (s *scene) Ping(ctx context.Context, addr string, fresh bool) (awa.Self, error) {

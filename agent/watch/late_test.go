@@ -12,9 +12,8 @@ import (
 // heldPinger sends each ping only after 800 ms, as if it had waited for an older one. The agent's clock is right.
 type heldPinger struct{ *scene }
 
-func (p heldPinger) StartPing(ctx context.Context, _ string, fresh bool, done func(awa.Self, error)) {
-	notes := socket.AttemptOf(ctx)
-	p.want("the attempt over a new connection is marked as the second", notes.IsSecond, fresh)
+func (p heldPinger) StartPing(ctx context.Context, _ string, notes *socket.Attempt, done func(awa.Self, error)) {
+	p.want("the attempt over a new connection is marked as the second", notes.IsSecond, notes.IsFresh)
 	go func() {
 		notes.Waited = 800 * time.Millisecond
 		err := wait(ctx, notes.Waited+10*time.Millisecond)

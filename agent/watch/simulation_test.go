@@ -19,6 +19,7 @@ import (
 
 	"are-we-alive/agent/watch"
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/socket"
 	"are-we-alive/test/support/testaid"
 )
 
@@ -275,7 +276,7 @@ func (m *member) reach(ctx context.Context, addr string) (*member, error) {
 	return to, nil
 }
 
-func (m *member) StartPing(ctx context.Context, addr string, _ bool, done func(awa.Self, error)) {
+func (m *member) StartPing(ctx context.Context, addr string, _ *socket.Attempt, done func(awa.Self, error)) {
 	go func() {
 		if to, err := m.reach(ctx, addr); err != nil {
 			done(awa.Self{}, err)

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/socket"
 	"are-we-alive/test/support/testaid"
 )
 
@@ -23,7 +24,7 @@ type pingResult struct {
 
 func startPing(ctx context.Context, c *Client, addr string, fresh bool) chan pingResult {
 	done := make(chan pingResult, 2) // room for a second result, so that a test can detect one
-	c.StartPing(ctx, addr, fresh, func(self awa.Self, err error) { done <- pingResult{self, err} })
+	c.StartPing(ctx, addr, &socket.Attempt{IsFresh: fresh}, func(self awa.Self, err error) { done <- pingResult{self, err} })
 	return done
 }
 

@@ -129,8 +129,8 @@ type outcome struct {
 
 // start starts an attempt, and awaits its overtime.
 func (a *slowAgent) start(ctx context.Context, fresh, isSecond bool, done func(outcome)) {
-	notes := &socket.Attempt{IsSecond: isSecond}
-	a.StartPing(socket.WithAttempt(ctx, notes), slowAddr, fresh, func(self awa.Self, err error) {
+	notes := &socket.Attempt{IsFresh: fresh, IsSecond: isSecond}
+	a.StartPing(ctx, slowAddr, notes, func(self awa.Self, err error) {
 		if late, ok := errors.AsType[awa.Overtime](err); ok {
 			self, err = late.Await(context.Background())
 		}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/socket"
 )
 
 // closeRecorder is a connection that records whether it was closed.
@@ -117,7 +118,7 @@ func TestClient_MaxHeld(t *testing.T) {
 		}
 		wantIdle(4, 4)
 		ctx, cancel := context.WithCancel(t.Context())
-		c.StartPing(ctx, "127.0.0.1:1", false, func(awa.Self, error) {})
+		c.StartPing(ctx, "127.0.0.1:1", &socket.Attempt{}, func(awa.Self, error) {})
 		wantIdle(0, 4)
 		c.StartConnect(ctx, "127.0.0.1", []awa.Port{1, 2}, func(time.Duration, error) {})
 		wantIdle(0, 2)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/socket"
 )
 
 // dsackTime is how long the report of a duplicate can follow the answer.
@@ -15,9 +16,9 @@ const dsackTime = time.Second
 // StartSample is StartPing for an agent that measures packet loss. It sends report with the ping. If the ping is
 // answered on a kept connection, it calls sample once, up to a second after done, with whether a packet of the request
 // was lost. That needs Linux 4.19, and selective acknowledgments at both ends.
-func (c *Client) StartSample(ctx context.Context, addr string, report awa.LossReport, sample func(lost bool),
-	done func(awa.Self, error)) {
-	c.startPing(ctx, addr, pingOptions{report: report, sample: sample}, done)
+func (c *Client) StartSample(ctx context.Context, addr string, a *socket.Attempt, report awa.LossReport,
+	sample func(lost bool), done func(awa.Self, error)) {
+	c.startPing(ctx, addr, pingOptions{attempt: a, report: report, sample: sample}, done)
 }
 
 // tcpCounts are the kernel's counters for a connection.

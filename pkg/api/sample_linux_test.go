@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/socket"
 )
 
 // test/faults has the pings that lose packets, because that needs a firewall.
@@ -31,7 +32,8 @@ func TestClient_StartSample(t *testing.T) {
 		samples := make(chan bool, 2)
 		ended := make(chan error)
 		sample := func(lost bool) { samples <- lost }
-		c.StartSample(t.Context(), p.addr, awa.LossReport{}, sample, func(_ awa.Self, err error) { ended <- err })
+		c.StartSample(t.Context(), p.addr, &socket.Attempt{}, awa.LossReport{}, sample,
+			func(_ awa.Self, err error) { ended <- err })
 		err := <-ended
 		if err != nil || len(samples) != step.wantSamples {
 			t.Fatalf("%s: %d samples and the error %v, want %d and none", step.name, len(samples), err, step.wantSamples)
