@@ -4,20 +4,14 @@ import (
 	"context"
 	"net"
 	"net/netip"
-	"slices"
 	"time"
 
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/socket"
 )
 
-const (
-	// AttemptDelay is the delay before a host's next address is tried in parallel (RFC 8305, section 5, Connection
-	// Attempt Delay).
-	AttemptDelay = 250 * time.Millisecond
-	// AddressesAtOnce limits the parallel attempts. A caller that counts its descriptors needs this many.
-	AddressesAtOnce = 2
-)
+// AddressesAtOnce limits the parallel attempts of Connect, and so the descriptors that it needs.
+const AddressesAtOnce = 2
 
 // Target is what a connection is for. It decides whether a name that has left the DNS still has addresses; see Names.
 type Target int
@@ -39,143 +33,77 @@ func (n *Names) Connect(ctx context.Context, dial Dial, host string, port awa.Po
 		}
 		return conn, nil
 	}
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	a := &attempts{dial: dial, port: port, to: to, done: make(chan *attempt)}
-	return a.run(ctx, n, host)
-}
-
-// attempts tracks the connection attempts to a host name's addresses.
-type attempts struct {
-	dial    Dial
-	port    awa.Port
-	to      Target
-	addrs   []string   // all that are known so far
-	tried   int        // how many of them
-	running []*attempt // the oldest first
-	done    chan *attempt
-}
-
-// attempt is one attempt to connect to an address.
-type attempt struct {
-	addr   string
-	cancel context.CancelFunc
-	conn   net.Conn
-	err    error
-}
-
-// run returns the first connection that succeeds. If the lookup is slow, it starts with the cached addresses.
-func (a *attempts) run(ctx context.Context, names *Names, host string) (net.Conn, error) {
 	began := time.Now()
-	if err := names.requireAnswer(ctx, host, a.to); err != nil {
+	if err := n.requireAnswer(ctx, host, to); err != nil {
 		return nil, err
 	}
-	name, lookupDone, patience := names.begin(host)
-	remembered, _ := names.result(name, a.to)
-	fallback := time.After(patience)
-	next := time.NewTicker(AttemptDelay)
-	defer next.Stop()
-	failure := error(&awa.PingError{Stage: awa.StageResolve, Err: socket.ErrNoAnswer})
-	var keptLookupDone <-chan struct{}
-	followsMoves := a.to != ToPort && names.isKept.Load()
-	if followsMoves {
-		keptLookupDone, _ = names.pending(name)
+	name := n.watch(host, to, began)
+	r := &race{dial: dial, port: port.String(), atOnce: AddressesAtOnce}
+	if winner := r.run(ctx, &name); winner != nil {
+		n.answered(name.h, winner.Addr)
+		return winner.Conn, nil
 	}
-	doubt := func() {
-		if followsMoves && keptLookupDone == nil {
-			keptLookupDone = names.doubt(name, began)
-		}
+	waitedForLookup := name.lookupDone != nil && len(r.running) == 0
+	if waitedForLookup { // the previous lookup's error may name the unresponsive name server
+		_, name.err = n.result(name.h, to)
 	}
-	for lookupDone != nil || len(a.running) > 0 {
-		select {
-		case <-lookupDone:
-			lookupDone = nil
-			addrs, err := names.result(name, a.to)
-			if isNotFound(err) && len(addrs) == 0 { // the name is gone, so ignore its cached addresses
-				return nil, socket.LookupError(err)
-			}
-			if err != nil && len(a.addrs) == 0 {
-				failure = socket.LookupError(err)
-			}
-			a.add(ctx, addrs)
-		case <-fallback:
-			a.add(ctx, remembered)
-		case <-next.C:
-			doubt()
-			a.try(ctx)
-		case <-keptLookupDone: // the server may have moved
-			keptLookupDone = nil
-			addrs, _ := names.result(name, a.to)
-			a.tryNew(ctx, addrs)
-		case d := <-a.done:
-			a.running = slices.DeleteFunc(a.running, func(r *attempt) bool { return r == d })
-			if d.err == nil {
-				names.answered(name, d.addr)
-				return d.conn, nil
-			}
-			failure = socket.ConnectError(d.err, awa.Addr(d.addr, a.port))
-			doubt()
-			a.try(ctx)
-		case <-ctx.Done():
-			if len(a.running) > 0 {
-				return nil, socket.ConnectError(ctx.Err(), "")
-			}
-			// The previous lookup's error may name the unresponsive name server.
-			if _, err := names.result(name, a.to); err != nil {
-				return nil, socket.LookupError(err)
-			}
-			return nil, failure
-		}
+	switch {
+	case name.err != nil && (name.isUnknown || waitedForLookup || len(r.failures) == 0):
+		return nil, socket.LookupError(name.err)
+	case len(r.failures) == 0:
+		return nil, &awa.PingError{Stage: awa.StageResolve, Err: socket.ErrNoAnswer}
 	}
-	return nil, failure
+	last := r.failures[len(r.failures)-1]
+	return nil, socket.ConnectError(last.Err, awa.Addr(last.Addr, port))
 }
 
-// add queues the addresses that are new, and tries one unless one is being tried.
-func (a *attempts) add(ctx context.Context, addrs []string) {
-	for _, addr := range addrs {
-		if !slices.Contains(a.addrs, addr) {
-			a.addrs = append(a.addrs, addr)
-		}
-	}
-	if len(a.running) == 0 {
-		a.try(ctx)
-	}
+// nameWatch follows the lookups of a name during a race. The zero value adds no address.
+type nameWatch struct {
+	names        *Names
+	h            *hostName
+	to           Target
+	began        time.Time
+	followsMoves bool
+
+	lookupDone  <-chan struct{}  // closed when the name has a result
+	fallback    <-chan time.Time // fires when the race should start with remembered, because the lookup is slow
+	remembered  []string
+	recheckDone <-chan struct{} // closed when a background lookup ends, which shows whether the server has moved
+
+	err       error // of the lookup behind lookupDone
+	isUnknown bool  // that lookup has denied the name, and left no address to try
 }
 
-// tryNew is like add, but tries a new address at once.
-func (a *attempts) tryNew(ctx context.Context, addrs []string) {
-	known := len(a.addrs)
-	a.add(ctx, addrs)
-	if a.tried == known {
-		a.try(ctx)
+// watch starts a lookup of host if one is needed. began is when the caller began to connect.
+func (n *Names) watch(host string, to Target, began time.Time) nameWatch {
+	h, done, patience := n.begin(host)
+	w := nameWatch{names: n, h: h, to: to, began: began, lookupDone: done, fallback: time.After(patience)}
+	w.remembered, _ = n.result(h, to)
+	w.followsMoves = to != ToPort && n.isKept.Load()
+	if w.followsMoves {
+		w.recheckDone, _ = n.pending(h)
 	}
+	return w
 }
 
-// try tries the next address. If too many attempts are under way, it cancels the
-// oldest one.
-func (a *attempts) try(ctx context.Context) {
-	if a.tried == len(a.addrs) {
-		return
+// takeResult returns the addresses after lookupDone is closed, and records the lookup's error.
+func (w *nameWatch) takeResult() (addrs []string) {
+	w.lookupDone = nil
+	addrs, w.err = w.names.result(w.h, w.to)
+	w.isUnknown = isNotFound(w.err) && len(addrs) == 0
+	return addrs
+}
+
+// takeRecheck returns the addresses after recheckDone is closed.
+func (w *nameWatch) takeRecheck() []string {
+	w.recheckDone = nil
+	addrs, _ := w.names.result(w.h, w.to)
+	return addrs
+}
+
+// doubt notes that an attempt has failed or stalled, which can start a background lookup.
+func (w *nameWatch) doubt() {
+	if w.followsMoves && w.recheckDone == nil {
+		w.recheckDone = w.names.doubt(w.h, w.began)
 	}
-	if len(a.running) == AddressesAtOnce {
-		a.running[0].cancel()
-		a.running = a.running[1:]
-	}
-	ctx, cancel := context.WithCancel(ctx)
-	d := &attempt{addr: a.addrs[a.tried], cancel: cancel}
-	a.running = append(a.running, d)
-	a.tried++
-	go func() {
-		d.conn, d.err = a.dial(ctx, "tcp", awa.Addr(d.addr, a.port))
-		if ctx.Err() == nil {
-			select {
-			case a.done <- d:
-				return
-			case <-ctx.Done():
-			}
-		}
-		if d.err == nil {
-			d.conn.Close()
-		}
-	}()
 }

@@ -129,7 +129,7 @@ func TestConnect_names(t *testing.T) {
 		"the name has left the DNS":      {first: a, then: &fakeNetwork{lookup: notFound}, dials: []string{a}},
 		"it has moved, and the server is slow": {first: a, then: &fakeNetwork{lookup: delayed(300*ms, resolvesTo(b)),
 			silent: []string{a}},
-			dials: []string{a, b}, takes: 500 * ms},
+			dials: []string{a, b}, takes: lookupWait + AttemptDelay},
 		"it is dead, and the server is silent": {first: a, then: &fakeNetwork{lookup: never, refuses: []string{a}},
 			dials: []string{a}, takes: time.Second, err: "connect: connection refused"},
 		"it is dead, and unknown": {first: a, then: &fakeNetwork{lookup: notFound, refuses: []string{a}}, dials: []string{a},
