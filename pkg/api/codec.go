@@ -15,8 +15,9 @@ import (
 	"are-we-alive/pkg/socket"
 )
 
-// This file reads as much of HTTP/1.1 (RFC 9112) as agents send, because loading an HTTP library would take check_awa
-// longer than its request. The parser is strict: it refuses an answer with ambiguous framing.
+// This file reads as much of HTTP/1.1 (RFC 9112) as agents send. It stays in place of net/http for two reasons: it is the
+// hot path of every check, and linking net/http alone costs check_awa 5 %. The parser is strict: it refuses an answer
+// with ambiguous framing.
 
 // Errors of reading an answer, except those of the connection.
 var (
