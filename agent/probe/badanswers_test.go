@@ -43,6 +43,45 @@ func TestBadAnswers_betweenGoodOnesWarn(t *testing.T) {
 	}
 }
 
+func TestBadAnswers_ofOneAddressWarn(t *testing.T) {
+	for _, broken := range []string{"192.0.2.1", "192.0.2.2"} {
+		withNewWebsites(t, 1, 1, func(in *internet) {
+			in.change(func() { in.address["site0.test"] = "192.0.2.1 192.0.2.2" })
+			in.watch(2 * time.Minute)
+			in.change(func() { in.behavior[broken] = 500 })
+			found, _ := in.await(4*time.Minute, failsOrIsMixed)
+			if len(found) != 1 || found[0].Err != nil || found[0].Web.Bad.Peer != broken {
+				t.Errorf("got %+v, want a warning about %s", found, broken)
+			}
+		})
+	}
+}
+
+func TestBadAnswers_darkAddressBesideAGoodOneIsNoProblem(t *testing.T) {
+	withNewWebsites(t, 1, 1, func(in *internet) {
+		in.change(func() {
+			in.address["site0.test"] = "192.0.2.1 2001:db8::1"
+			in.behavior["2001:db8::1"] = isDark
+		})
+		if found, _ := in.await(10*time.Minute, failsOrIsMixed); len(found) > 0 {
+			t.Errorf("got %+v, want no problem", found)
+		}
+	})
+}
+
+func TestBadAnswers_duringAMaintenanceAreForgotten(t *testing.T) {
+	withWebsites(t, 1, 1, func(in *internet) {
+		in.nodes[0].Maintenance = time.Now().Add(6 * time.Minute).Format(time.RFC3339)
+		in.failEverySecond(500)
+		in.sweepFor(5 * time.Minute)
+		in.change(func() { in.answer = nil })
+		in.sweepFor(time.Minute)
+		if found, _ := in.await(5*time.Minute, failsOrIsMixed); len(found) > 0 {
+			t.Errorf("got %+v, want no problem", found[0].Web.Bad)
+		}
+	})
+}
+
 func TestBadAnswers_warningEndsAfterTenGoodMinutes(t *testing.T) {
 	withWebsites(t, 1, 1, func(in *internet) {
 		in.failEverySecond(500)
