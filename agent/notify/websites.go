@@ -47,3 +47,9 @@ func (o observation) withLastingDoubt(f diagnosis.Finding, now time.Time) diagno
 	}
 	return f
 }
+
+// mayAnswerAgain reports whether a website got no connection while none did, and others have answered since. The line is
+// back, so an alarm that is still unsent waits for the website's next request.
+func (o observation) mayAnswerAgain(v *view) bool {
+	return o.finding.Cause == diagnosis.OwnLine && o.ownLineAt.Before(v.Now)
+}
