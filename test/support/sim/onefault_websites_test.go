@@ -65,28 +65,27 @@ func (p plot) lostLine() *fault {
 	return only(p.isOrdinary(p.victim), f)
 }
 
-// lookupFailure makes a fault one of name servers, whose time counts from the first lookup that fails. Its stories are
-// long, so only the small set-ups have them.
-func (p plot) lookupFailure(f *fault) *fault {
-	f.brief = lastAddressesCount - 2*requestEvery
-	f.alarmAfter = lastAddressesCount - requestEvery/2
-	f.alarmWithin = lastAddressesCount + websiteToldWithin
-	f.showsWithin = f.alarmWithin
+// lookupFailure is a fault of name servers, which is a warning while the last addresses count. Its stories are long, so
+// only the small set-ups have them.
+func (p plot) lookupFailure(says string, set func(w *sim.World, isBroken bool)) *fault {
+	const toldWithin = 2*requestEvery + 2*sweep
+	f := problem(awa.LookupFails, report.Warning, set)
+	f.websites = 2
+	f.says = []string{says}
+	f.brief = requestEvery / 2
+	f.alarmAfter = requestEvery
+	f.alarmWithin = toldWithin
+	f.showsWithin = toldWithin
 	return only(p.isOrdinary(p.victim) && p.options.Agents <= 4, f.delayEnd(requestEvery))
 }
 
-// deadDomain is critical, because the agents can look up w2.
 func (p plot) deadDomain() *fault {
-	set := func(w *sim.World, isBroken bool) { w.SetDomain("w1", !isBroken) }
-	return p.lookupFailure(p.websiteOutage("name servers", set))
+	return p.lookupFailure("The name of w1 can't be looked up", func(w *sim.World, isBroken bool) { w.SetDomain("w1", !isBroken) })
 }
 
-// websitesWithoutNames is one warning for all websites, because no name can be looked up.
+// websitesWithoutNames is one warning for all websites.
 func (p plot) websitesWithoutNames() *fault {
-	f := problem(awa.LookupFails, report.Warning, func(w *sim.World, isBroken bool) { w.SetNameServer(!isBroken) })
-	f.websites = 2
-	f.says = []string{"w1", "w2", "can't be looked up"}
-	return p.lookupFailure(f.delayEnd(requestEvery))
+	return p.lookupFailure("w1 and w2 can't be looked up", func(w *sim.World, isBroken bool) { w.SetNameServer(!isBroken) })
 }
 
 // websiteServerLoss has the messages of the victim's power loss, and no others.

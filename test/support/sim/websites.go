@@ -103,7 +103,7 @@ func (p *process) serve(conn net.Conn) {
 	}
 	switch reply {
 	case Replies200:
-		fmt.Fprint(conn, "HTTP/1.1 200 OK\r\n\r\n")
+		fmt.Fprint(conn, "HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n")
 	case Replies503:
 		fmt.Fprint(conn, "HTTP/1.1 503 Service Unavailable\r\n\r\n")
 	}
