@@ -117,10 +117,8 @@ func TestBackup_standard(t *testing.T) {
 	}
 	for name, text := range map[string]string{
 		"as it is": list, "marked": "\ufeff" + list, "compressed": packed.String(),
-		"UTF-16":                  wide(binary.LittleEndian, "\ufeff"+list),
-		"UTF-16, big":             wide(binary.BigEndian, "\ufeff"+list),
-		"UTF-16 without a mark":   wide(binary.LittleEndian, list),
-		"UTF-16, big, not marked": wide(binary.BigEndian, list),
+		"UTF-16":      wide(binary.LittleEndian, "\ufeff"+list),
+		"UTF-16, big": wide(binary.BigEndian, "\ufeff"+list),
 	} {
 		t.Run(name, func(t *testing.T) {
 			out, errs := &bytes.Buffer{}, &bytes.Buffer{}

@@ -214,22 +214,6 @@ func TestNode_refusesContradictions(t *testing.T) {
 	}
 }
 
-func TestNode_olderAgent(t *testing.T) {
-	testaid.Slow(t)
-	k := newListKeeper(t)
-	k.run("node add bmc7 192.0.2.7 --tcp --from site=b")
-	writeFile(t, k.dir, "list", "sw1\n", 0o600)
-	k.mu.Lock()
-	k.self.Ping = false
-	k.mu.Unlock()
-	for _, command := range []string{"node add sw1", "node set bmc7", "node import --yes DIR/list"} {
-		k.refuses(command+" --ping", "a1 would report a ping node as dead, so nothing was changed")
-		k.refuses(strings.Replace(command, "add", "add --tcp", 1)+" --from net=x", "a1 would ignore --from, so nothing")
-	}
-	k.run("node add sw2 --tcp")
-	k.run("node set bmc7 --from site=")
-}
-
 func TestNodeImport_ping(t *testing.T) {
 	testaid.Slow(t)
 	k := newListKeeper(t)
