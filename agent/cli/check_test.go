@@ -150,11 +150,12 @@ func TestCheckAdd_refusesToFindItsOwnShell(t *testing.T) {
 	testaid.Tool(t, "pgrep")
 	const command = `use pgrep -f "[w]orker"`
 	for line, remedy := range map[string]string{ // commas separate the arguments
-		"--,sh,-c,pgrep -f worker":                command,
-		"sh -c 'pgrep -f worker'":                 command,
-		"--,sh,-c,pgrep -f worker || echo worker": "use a pattern",
-		`--,sh,-c,pgrep -f "[w]orker"`:            "",
-		"--,sh,-c,pgrep -u 4242 -f worker":        "",
+		"--,timeout,5,pgrep,-f,worker":            command,
+		"sh -c 'timeout 5 pgrep -f worker'":       command,
+		"--,timeout,5,pgrep,-f,worker|queue":      "use a pattern",
+		"--,timeout,5,pgrep,-f,[w]orker":          "",
+		"--,timeout,5,pgrep,-u,4242,-f,worker":    "",
+		"--,sh,-c,pgrep -f worker || echo worker": "",
 		"--,pgrep,-f,worker":                      "",
 	} {
 		dir, _ := stoppedServer(t, "")
