@@ -88,3 +88,31 @@ func TestAddRecords(t *testing.T) {
 		})
 	}
 }
+
+func TestAddRecords_readsTheErrorLog(t *testing.T) {
+	now := time.Unix(time.Now().Unix(), 0)
+	first := now.Add(-time.Minute)
+	for name, test := range map[string]struct {
+		last time.Time
+		code int64
+		want errorLog
+	}{
+		"a failed read":   {now, ext4IOError, errorLog{count: 7, first: first, last: now}},
+		"damaged data":    {now, 5, errorLog{count: 7}},
+		"before the boot": {time.Unix(1, 0), ext4IOError, errorLog{count: 7}},
+	} {
+		root := fstest.MapFS{
+			"proc/sys/kernel/osrelease": {Data: []byte("6.15.0")},
+			"sys/dev/block/8:1":         {Mode: fs.ModeSymlink, Data: []byte("../../block/sda/sda1")},
+		}
+		for file, number := range map[string]int64{"errors_count": 7, "first_error_time": first.Unix(),
+			"last_error_time": test.last.Unix(), "last_error_errcode": test.code} {
+			root["sys/fs/ext4/sda1/"+file] = &fstest.MapFile{Data: fmt.Appendln(nil, number)}
+		}
+		all := []fileSystem{{device: "8:1", kind: "ext4"}}
+		addRecords(all, nil, root)
+		if got := all[0].errorLog; got != test.want {
+			t.Errorf("%s: got %+v, want %+v", name, got, test.want)
+		}
+	}
+}
