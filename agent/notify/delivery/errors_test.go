@@ -98,6 +98,8 @@ func TestIsRefusal(t *testing.T) {
 		body    string
 		want    bool
 	}{
+		{"generic", 302, "", true},
+		{"slack API", 200, "<html>Log in</html>", true},
 		{"generic", 401, "", true},
 		{"generic", 403, "", true},
 		{"generic", 404, "", true},
@@ -111,6 +113,7 @@ func TestIsRefusal(t *testing.T) {
 		{"generic", 408, "", false},
 		{"generic", 429, "", false},
 		{"generic", 500, "", false},
+		{"generic", 502, "<html>Bad Gateway</html>", false},
 		{"generic", 503, "", false},
 		{"slack API", 200, `{"ok":false,"error":"internal_error"}`, false},
 		{"slack API", 200, `{"ok":false,"error":{}}`, false},
