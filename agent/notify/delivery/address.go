@@ -10,8 +10,8 @@ import (
 // Anyone who knows the address of a pager's or a chat's mail gateway can send to it, so the address is a key.
 
 // gatewayDomains are the domains, with their subdomains, in which every address is a key.
-var gatewayDomains = []string{"hc-ping.com", "ntfy.sh", "opsgenie.net", "pagerduty.com", "pomail.net", "slack.com",
-	"teams.ms", "victorops.com"}
+var gatewayDomains = []string{"hc-ping.com", "ntfy.sh", "opsgenie.net", "pagerduty.com", "pomail.net", "signl4.com",
+	"slack.com", "teams.ms", "victorops.com", "zapiermail.com"}
 
 var (
 	// addressWord matches a UUID, or else a word of an address.
@@ -20,13 +20,17 @@ var (
 	addressRun = regexp.MustCompile(`[0-9]+|[A-Z]+[a-z]*|[a-z]+`)
 )
 
-// maskAddress returns a mail address without what may be a key: "u7…@pomail.net". A person's address stays as it is.
+// maskAddress returns a mail address without what may be a key: "u7…@pomail.net". Most people's addresses stay as they are.
 func maskAddress(address string) string {
+	const mostShown = 8
 	name, domain, hasDomain := strings.Cut(address, "@")
-	if start := keyStart(name, domain); start == 0 {
+	switch start, end := findKey(name); {
+	case isGateway(domain):
 		name = fmt.Sprintf("%.2s…", name)
-	} else if start > 0 {
+	case start > 0:
 		name = name[:start] + "…"
+	case start == 0: // it may be a person's name after all, which half of it tells from others
+		name = name[:min(end/2, mostShown)] + "…"
 	}
 	if !hasDomain {
 		return name
@@ -39,19 +43,20 @@ func maskAddress(address string) string {
 	})
 }
 
-// keyStart returns where a key may start in the part of an address before the @, or -1.
-func keyStart(name, domain string) int {
-	const longerThanNames = 20
+func isGateway(domain string) bool {
 	isWithin := func(gateway string) bool { return strings.HasSuffix("."+strings.ToLower(domain), "."+gateway) }
-	if slices.ContainsFunc(gatewayDomains, isWithin) {
-		return 0
-	}
+	return slices.ContainsFunc(gatewayDomains, isWithin)
+}
+
+// findKey returns the place of the first word that may be a key in the part of an address before the @, or -1, -1.
+func findKey(name string) (start, end int) {
+	const longerThanNames = 20
 	for _, at := range addressWord.FindAllStringIndex(name, -1) {
 		if word := name[at[0]:at[1]]; len(word) >= longerThanNames || looksRandom(word) {
-			return at[0]
+			return at[0], at[1]
 		}
 	}
-	return -1
+	return -1, -1
 }
 
 // looksRandom reports whether a word mixes letters and digits more than a name such as "team1ops" does.
