@@ -72,7 +72,7 @@ func (l *List) hostsEntries(text string) (entries []hostsEntry) {
 			l.problem(at, "%q is not an IP address followed by names", words.Clip(line))
 		case isSystemName(fields[1]):
 		case isLocalOrBlocked(fields[0]):
-			local = append(local, words.Clip(fields[1]))
+			local = append(local, l.shownName(at, fields[1]))
 		default:
 			entries = append(entries, hostsEntry{line: at, addr: fields[0], names: fields[1:]})
 		}

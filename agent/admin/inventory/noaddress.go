@@ -34,7 +34,7 @@ func (l *List) leavesOut(s Server) bool {
 		l.hasAddresses = true
 		return false
 	}
-	l.namesOnly = append(l.namesOnly, words.Clip(s.Name))
+	l.namesOnly = append(l.namesOnly, l.shownName(s.Line, s.Name))
 	if !l.options.SkipNoAddress {
 		return false
 	}

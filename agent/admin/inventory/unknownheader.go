@@ -29,7 +29,7 @@ func (l *List) explainTable(rows []row) {
 	}
 	first := rows[at]
 	column := hostColumn(rows[at+1:], len(first.cells))
-	if column == noColumn || hasSecretURL(strings.Join(first.cells, ",")) {
+	if column == noColumn || mayHaveSecret(strings.Join(first.cells, ",")) {
 		return
 	}
 	if isHostLike(first.cell(column)) || slices.ContainsFunc(rows[:at+1], row.hasAddress) {
