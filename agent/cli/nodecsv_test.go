@@ -77,13 +77,16 @@ func TestNodeImport_adopt(t *testing.T) {
 	writeFile(t, k.dir, "nodes.csv", edited, 0o600)
 	k.run("node add unnamed 127.0.2.6 --ping")
 
-	k.run(importing+"nodes.csv", `you added 2 nodes \(ups and shop\) yourself.* add --adopt`, "already up to date")
+	k.run(importing+"nodes.csv", `you added 2 nodes \(ups and shop\) yourself.* add --adopt`,
+		`left out ports or options of 2 nodes \(ups and shop\)`, "!up to date")
 	k.run(importing+"nodes.csv --adopt --prune", "add 0, change 2, remove 0", `: adopting 2 nodes \(ups and shop\)`,
-		`not adopting 2 nodes \(a1 and later\): a node with an agent`, "not adopting db1: another list")
+		`not adopting 2 nodes \(a1 and later\): a node with an agent`, "not adopting db1: another list",
+		"Change shop: .*contains Tea → none")
 	k.run("node list", `ups .* 161 +\(no agent, from nodes.csv\)\n`, "kept=1", "!Tea", `db1 .*from other`)
 	k.run(importing+"nodes.csv --adopt --prune", "already up to date")
 
 	k.save("nodes.csv", "name,url shop,http://127.0.2.4/")
-	k.run(importing+"nodes.csv --prune", "remove +ups", "change +shop +http://127.0.2.4/", "!kept", "!unnamed")
+	k.run(importing+"nodes.csv --prune", "remove +ups", "change +shop +http://127.0.2.4/", "label kept 1 → none",
+		"!kept=", "!unnamed")
 	k.run(importing+"nodes.csv", "Read 1 website from", "Action +Name +URL +Labels")
 }
