@@ -11,6 +11,7 @@ import (
 	"are-we-alive/pkg/api"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/diagnosis"
+	"are-we-alive/pkg/words"
 )
 
 const (
@@ -52,7 +53,8 @@ func printVerdict(w io.Writer, n awa.NodeStatus, findings []diagnosis.Finding) {
 	case n.Web == nil:
 		term.Printf(w, "%s is online.\n", name)
 	default:
-		term.Printf(w, "%s is online: it answers with status %d in %.0f ms.\n", name, n.Web.Status, n.Web.ResponseMS)
+		term.Printf(w, "%s is online: it answers with status %d in %s.\n", name, n.Web.Status,
+			words.Latency(n.Web.ResponseTime()))
 	}
 	for _, f := range findings {
 		if !slices.ContainsFunc(f.Nodes, func(about awa.Node) bool { return about.ID == n.Node.ID }) {

@@ -92,5 +92,5 @@ func responseCell(row Row) string {
 	if web.Status == 0 || len(row.nodes) > 1 {
 		return ""
 	}
-	return words.Latency(responseTime(web))
+	return words.Latency(web.ResponseTime())
 }
