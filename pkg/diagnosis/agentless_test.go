@@ -158,3 +158,10 @@ func TestAdvice_offersPingForTheDefaultPort(t *testing.T) {
 		})
 	}
 }
+
+func TestFinding_eventDetailNamesNoReporter(t *testing.T) {
+	st := statusOf(online("db3"), reportedBy(pinged(silent("ups1")), "db3", "db4"))
+	if got := Diagnose(st, now)[0].EventDetail(); got != "no answer, confirmed by 2 other agents" {
+		t.Errorf("the detail is %q", got)
+	}
+}
