@@ -39,7 +39,7 @@ func (p *Plan) optionNotes() []string {
 }
 
 // leavesOutOptions reports whether s keeps a node from elsewhere that has the listed address, but is watched in another
-// way. Only an export has all options, so in any other list an empty cell is no difference.
+// way. Only an export has all options, so in any other list an empty cell doesn't count.
 func (p *Plan) leavesOutOptions(s Step) bool {
 	if s.What != keepElsewhere || !s.isAtListedAddress() {
 		return false

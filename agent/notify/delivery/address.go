@@ -20,7 +20,7 @@ var (
 	addressRun = regexp.MustCompile(`[0-9]+|[A-Z]+[a-z]*|[a-z]+`)
 )
 
-// maskAddress returns a mail address without what may be a key: "u7…@pomail.net". Most people's addresses stay as they are.
+// maskAddress returns a mail address without what may be a key: "u7…@pomail.net". Most people's addresses stay whole.
 func maskAddress(address string) string {
 	const mostShown = 8
 	name, domain, hasDomain := strings.Cut(address, "@")

@@ -80,7 +80,8 @@ func (p plot) lookupFailure(says string, set func(w *sim.World, isBroken bool)) 
 }
 
 func (p plot) deadDomain() *fault {
-	return p.lookupFailure("The name of w1 can't be looked up", func(w *sim.World, isBroken bool) { w.SetDomain("w1", !isBroken) })
+	set := func(w *sim.World, isBroken bool) { w.SetDomain("w1", !isBroken) }
+	return p.lookupFailure("The name of w1 can't be looked up", set)
 }
 
 // websitesWithoutNames is one warning for all websites.

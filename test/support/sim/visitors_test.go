@@ -22,7 +22,8 @@ func TestWatchersOfAWebsiteComeFromAllSites(t *testing.T) {
 		w.Label("site", "cloud", "n30")
 		w.Begin()
 		w.Advance(3 * time.Minute)
-		if watchers := watchersOf(w); len(watchers) != 3 || !slices.Contains(watchers, "n29") || !slices.Contains(watchers, "n30") {
+		watchers := watchersOf(w)
+		if len(watchers) != 3 || !slices.Contains(watchers, "n29") || !slices.Contains(watchers, "n30") {
 			t.Errorf("%v watch the website, want one agent of each site", watchers)
 		}
 	})
