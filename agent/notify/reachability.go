@@ -114,8 +114,8 @@ func (r *reachability) doubt() {
 	r.isInDoubt = true
 }
 
-// noteReturnElsewhere notes that another agent reaches the service again, after none did.
-func (r *reachability) noteReturnElsewhere() {
+// noteReachedByOthersAgain notes that another agent reaches the service again, after none did.
+func (r *reachability) noteReachedByOthersAgain() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.returnedAt = time.Now()

@@ -70,7 +70,7 @@ func TestMessage_TextsFor(t *testing.T) {
 
 // fakeService returns a receiver whose service gives the answers in turn, and then accepts everything.
 func fakeService(target config.Target, answers ...error) (r *URLReceiver, got *[]delivery.Text, askedOthers *int) {
-	r, got, askedOthers = NewReceiver(target, nil), new([]delivery.Text), new(int)
+	r, got, askedOthers = newReceiver(target, nil, &reachability{}), new([]delivery.Text), new(int)
 	r.send = func(_ context.Context, text delivery.Text) error {
 		*got = append(*got, text)
 		if len(*got) > len(answers) {

@@ -50,7 +50,7 @@ func (n *notifier) compareReachability() (nobodyReaches bool) {
 		n.failing = channelError{} // the unreachable service explains it
 		n.resetBackoff()
 		if isUnreachable {
-			n.service.noteReturnElsewhere()
+			n.service.noteReachedByOthersAgain()
 		}
 	}
 	return nobodyReaches

@@ -102,7 +102,7 @@ func (k *Keyring) ClientError(err error) error {
 			"restart it; otherwise correct the address")
 	case fips140.Enabled() && isAlert(err, byPeer, alertHandshakeFailure):
 		return failure(ErrNoTLS, err, "it speaks no TLS 1.3 with P-256, which FIPS mode needs: if it is an agent, "+
-			"upgrade it; otherwise correct the address")
+			"give it the cluster key; otherwise correct the address")
 	case notTLS, isAlert(err, byPeer, alertProtocolVersion, alertInsufficient, alertHandshakeFailure):
 		return failure(ErrNoTLS, err, "it speaks no TLS 1.3 with X25519 and Ed25519: if it is an agent, give it the "+
 			"cluster key; otherwise correct the address")

@@ -63,8 +63,8 @@ func NotExecutable(cause, file string, uid int) *Fault {
 	return NeedsCopy(cause, file, uid)
 }
 
-// ofOtherUser returns the fault of a path that belongs to another user. Taking a home away would end its SSH logins.
-func ofOtherUser(path string, info fs.FileInfo) *Fault {
+// ownedByOtherUser returns the fault of a path that belongs to another user. Taking a home away would end its SSH logins.
+func ownedByOtherUser(path string, info fs.FileInfo) *Fault {
 	cause := fmt.Sprintf("%s belongs to another user (uid %d), who could change it", path, ownerOf(info))
 	if isConfiguration(path) && info.Mode()&fs.ModeSymlink == 0 { // chown would take a link's target
 		return &Fault{Cause: cause, Remedy: "chown root", On: path}

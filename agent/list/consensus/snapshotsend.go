@@ -14,7 +14,7 @@ import (
 type snapshotReader struct {
 	list List
 	head snapshotHead
-	// listEnd is where the list's part of the snapshot ends. more continues it.
+	// The snapshot has the list's changes up to listEnd, and then those in more, which the list doesn't have.
 	listEnd awa.Position
 	more    []awa.Change
 

@@ -13,6 +13,8 @@ import (
 	"strings"
 	"time"
 	"unicode"
+
+	"are-we-alive/pkg/words"
 )
 
 // mailSettings is what an smtp URL says. The keys and their meaning are those of shoutrrr v0.13.2.
@@ -220,7 +222,7 @@ func (s *mailSettings) set(key, value string, ignored *ignoredParts) error {
 			s.clientHost = value
 		}
 	case "timeout":
-		timeout, err := time.ParseDuration(value)
+		timeout, err := words.ParseDuration(value)
 		if err != nil || timeout <= 0 {
 			ignored.addKey(key, "use a duration, such as 30s")
 			return nil
