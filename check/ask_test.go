@@ -49,6 +49,7 @@ func TestCheck_severalAgents(t *testing.T) {
 	cutOff := cluster(3, 2, 3)
 	cutOff.Isolated = true
 	cutOff.Nodes[1].Error, cutOff.Nodes[2].Error = "no answer within 1s", "no answer within 1s"
+	cutOff.Nodes[1].Symptom, cutOff.Nodes[2].Symptom = awa.CauseNoAnswer, awa.CauseNoAnswer
 	silent := "CRITICAL - " + say.NoAnswer.Plugin("n2 and n3")
 	at := func(ms time.Duration, st awa.ClusterStatus) agent { return answerAfter(ms*time.Millisecond, st) }
 	hung := hang(0)

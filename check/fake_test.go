@@ -63,6 +63,7 @@ func cluster(n int, dead ...int) awa.ClusterStatus {
 	for _, i := range dead {
 		s := &st.Nodes[i-1]
 		s.Verdict, s.Stage, s.Error, s.RTT = awa.Offline, awa.StageConnect, "connection refused", 0
+		s.Symptom = awa.CauseRefused
 	}
 	return st
 }

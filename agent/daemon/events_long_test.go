@@ -32,7 +32,7 @@ func TestOnEvent_fails(t *testing.T) {
 			leader := c.Leader()
 			want := "on " + c.Name(leader) + ", run awa-agent doctor --notify"
 			if i == leader {
-				want = "exit status 1: no mail server"
+				want = "exit status 1: " + want
 			}
 			st, err := c.Client().ClusterStatus(t.Context(), c.Addr(i), true)
 			if !slices.ContainsFunc(st.Health, func(h awa.Condition) bool {
@@ -69,12 +69,12 @@ func TestNotify_refused(t *testing.T) {
 	c.Wait("it is a health code", func() error {
 		st, err := c.Client().ClusterStatus(t.Context(), c.Addr(c.Leader()), true)
 		if !slices.ContainsFunc(st.Health, func(h awa.Condition) bool {
-			return h.Code == awa.NotNotified && strings.Contains(h.Text, "internal server error")
+			return h.Code == awa.NotNotified && strings.Contains(h.Text, "500")
 		}) {
 			return fmt.Errorf("%+v, %v", st.Health, err)
 		}
-		if strings.Contains(fmt.Sprint(st), "geheim") {
-			t.Errorf("the status has secrets: %+v", st)
+		if text := fmt.Sprint(st); strings.Contains(text, "geheim") || strings.Contains(text, "internal server error") {
+			t.Errorf("the status has secrets, or the service's own words: %+v", st)
 		}
 		return nil
 	})

@@ -288,7 +288,7 @@ func TestOldList(t *testing.T) {
 		})
 	}
 	awaitAnswer("/check", "AWA OK - ")
-	ahead.Store(&awa.Self{Name: "x", UID: "x", Cluster: self.Cluster, History: self.History, State: id + 2})
+	ahead.Store(&awa.Self{Name: "x", UID: "x", Cluster: self.Cluster, History: self.History, State: id + 2, Kinds: self.Kinds})
 	awaitAnswer("/check", "AWA WARNING - "+old+" (3 nodes online)")
 	awaitAnswer("/check?node=n1", "AWA WARNING - "+old+" (n1 online, ")
 	awaitPage(t, c, 0, "/", "<h1>"+say.Of(awa.OldList).Headline("n0")+"</h1>", old)
@@ -305,7 +305,7 @@ func TestOldList(t *testing.T) {
 	})
 	other := self.History
 	other.Epoch++
-	ahead.Store(&awa.Self{Name: "x", UID: "x", Cluster: self.Cluster, History: other, State: id + 2})
+	ahead.Store(&awa.Self{Name: "x", UID: "x", Cluster: self.Cluster, History: other, State: id + 2, Kinds: self.Kinds})
 	c.Wait("another history makes no list old", func() error {
 		if st := liveStatus(t, c, 0); hasCode(st, awa.OldList) {
 			return fmt.Errorf("%+v", st.Health)

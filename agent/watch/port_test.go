@@ -161,7 +161,7 @@ func (s *portStory) judge(agent string, st awa.NodeStatus, at time.Time) {
 		fault = "it is alive"
 	case s.state == hostOff && isAlive && lasted > silentWithin, isClosedForLong && isAlive:
 		fault = "it is dead"
-	case isClosedForLong && s.changed.Equal(s.since) && st.Cause() != awa.CausePortClosed:
+	case isClosedForLong && s.changed.Equal(s.since) && st.Symptom != awa.CausePortClosed:
 		fault = "its port is closed"
 	}
 	if fault != "" && !s.t.Failed() {

@@ -15,7 +15,7 @@ import (
 func wantWord(t *testing.T, w *sim.World, agent, node, want string) awa.NodeStatus {
 	t.Helper()
 	st := statusIn(w.Check(agent, checkTime), node)
-	if got := fmt.Sprint(st.Verdict, " ", st.Cause().Name(), " ", st.ReportedBy); got != want {
+	if got := fmt.Sprint(st.Verdict, " ", st.Symptom.Name(), " ", st.ReportedBy); got != want {
 		t.Errorf("%s says %q, want %q", agent, got, want)
 	}
 	return st

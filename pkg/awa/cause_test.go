@@ -7,7 +7,7 @@ import (
 )
 
 // The texts are what released agents send.
-func TestNodeStatus_Cause(t *testing.T) {
+func TestCauseInText(t *testing.T) {
 	for _, c := range []struct {
 		stage Stage
 		text  string
@@ -32,7 +32,7 @@ func TestNodeStatus_Cause(t *testing.T) {
 		{StageResolve, "no answer within 1s", CauseNameServer},
 		{StageReply, "connection refused", CauseOther},
 	} {
-		if got := (NodeStatus{Stage: c.stage, Error: c.text}).Cause(); got != c.want {
+		if got := causeInText(c.stage, c.text); got != c.want {
 			t.Errorf("%s: %s: cause %d, want %d", c.stage, c.text, got, c.want)
 		}
 	}

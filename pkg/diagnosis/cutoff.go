@@ -23,7 +23,7 @@ func IsCutOff(st awa.ClusterStatus) bool {
 	st.Nodes = slices.Clone(st.Nodes)
 	for i := range st.Nodes {
 		// If the line returns during a check, an echo or a call can get through although all its pings have failed.
-		if n := &st.Nodes[i]; n.Verdict == awa.Offline && (n.Calls || n.Cause() == awa.CauseOnlyPing) {
+		if n := &st.Nodes[i]; n.Verdict == awa.Offline && (n.Calls || n.Symptom == awa.CauseOnlyPing) {
 			n.Calls = false
 			n.Symptom = awa.CauseNoAnswer
 		}

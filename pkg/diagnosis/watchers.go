@@ -15,9 +15,9 @@ func LabelsText(labels map[string]string) string { return strings.Join(words.Lab
 // whyUnjudged returns the cause for a node that was not checked.
 func (v *view) whyUnjudged(n *awa.NodeStatus) Cause {
 	switch {
-	case n.Cause() == awa.CauseCantPing:
+	case n.Symptom == awa.CauseCantPing:
 		return CantPing
-	case n.Cause() != awa.CauseNoWatcher:
+	case n.Symptom != awa.CauseNoWatcher:
 		return NotAsked
 	case !v.partial && len(v.watchersOf(n)) == 0:
 		return NoSuchWatcher

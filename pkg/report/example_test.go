@@ -14,7 +14,8 @@ func exampleStatus() awa.ClusterStatus {
 	return awa.ClusterStatus{Agent: "web1", Leader: "web1", Voters: []string{"web1"}, State: 2, Nodes: []awa.NodeStatus{
 		{Node: awa.Node{ID: 1, Name: "web1", Host: "10.0.0.1", Port: 25483}, Verdict: awa.Online, RTT: time.Millisecond},
 		{Node: awa.Node{ID: 2, Name: "db1", Host: "10.0.0.3", Port: 25483}, Verdict: awa.Offline,
-			Stage: awa.StageConnect, Error: "no answer within 1s", Since: time.Now().Add(-4 * time.Minute)},
+			Stage: awa.StageConnect, Symptom: awa.CauseNoAnswer, Error: "no answer within 1s",
+			Since: time.Now().Add(-4 * time.Minute)},
 	}}
 }
 

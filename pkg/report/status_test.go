@@ -129,6 +129,7 @@ func offline(stage awa.Stage, why string) func(*node) {
 		n.Verdict = awa.Offline
 		n.Stage = stage
 		n.Error = why
+		n.Symptom = awa.Event{Verdict: awa.Offline, Why: string(stage) + ": " + why}.PingCause()
 		n.RTT = 0
 		n.Since = now.Add(-time.Minute)
 	}

@@ -183,11 +183,11 @@ func (e *exam) reconsider(a answer, opinions []*verdict.Evidence, known awa.Node
 
 // failsAlike reports whether doctor's ping failed like the agent's. Only the agent also tries an ICMP echo.
 func failsAlike(own, known awa.NodeStatus) bool {
-	cause := known.Cause()
+	cause := known.Symptom
 	if cause == awa.CauseOnlyPing {
 		cause = awa.CauseNoAnswer
 	}
-	return own.Stage == known.Stage && own.Cause() == cause
+	return own.Stage == known.Stage && own.Symptom == cause
 }
 
 // agentView returns what the local agent sees now, or its last sweep if it doesn't reply in time.

@@ -43,7 +43,7 @@ func cluster(n int) awa.ClusterStatus {
 func setVerdict(st awa.ClusterStatus, i int, verdict awa.Verdict) {
 	n := &st.Nodes[i]
 	*n = awa.NodeStatus{Node: n.Node, Verdict: verdict, Stage: awa.StageConnect, Error: "connection refused",
-		Since: now.Add(-time.Minute)}
+		Symptom: awa.CauseRefused, Since: now.Add(-time.Minute)}
 }
 
 // setMaintenance puts node i under maintenance until the given time.
