@@ -70,6 +70,22 @@ func TestRefusal_ofAMessageLastsUntilOnePasses(t *testing.T) {
 	})
 }
 
+func TestRefusal_endsForAllAgentsThatShareIt(t *testing.T) {
+	inOffice(t, 3, func(o *office) {
+		o.setStatus(http.StatusForbidden)
+		o.test(o.agents[1])
+		o.test(o.agents[2])
+		o.pass(10 * time.Minute)
+		o.setStatus(0)
+		o.test(o.agents[0]) // its success says nothing about the others
+		o.pass(time.Minute)
+		o.wantFailing(o.agents[1], true)
+		o.test(o.agents[2])
+		o.pass(time.Minute)
+		o.wantFailing(o.agents[1], false)
+	})
+}
+
 func TestRefusal_isNoPauseAndNoOutage(t *testing.T) {
 	for _, status := range []int{http.StatusTooManyRequests, http.StatusBadGateway} {
 		inOffice(t, 1, func(o *office) {

@@ -20,13 +20,17 @@ func (n *notifier) retestIfDue(ctx context.Context) {
 	}
 }
 
-// compareReachability records since when no agent has reached the service, and reports whether none does.
+// compareReachability records since when no agent has reached the service, and reports whether none does. It also ends a
+// refusal that is over for a teammate.
 func (n *notifier) compareReachability() (nobodyReaches bool) {
 	v, known := n.latest()
 	if v == nil {
 		return false
 	}
 	t := n.teamIn(v, known)
+	if n.refusal.isOverForAMate(t) {
+		n.noteAnswer(nil)
+	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	isStuck := t.hasMate(func(c awa.Channel) bool { return c.NoWay && c.State == awa.ChannelSending })
