@@ -143,6 +143,8 @@ func TestDocuments_commands(t *testing.T) {
 		names = append(names, name)
 	}
 	slices.Sort(names)
+	dir := t.TempDir()
+	testaid.NoError(t, os.WriteFile(path.Join(dir, "sites.csv"), []byte("name,url\nblog,http://127.0.0.1:1/\n"), 0o600))
 	for _, name := range names {
 		agent := sync.OnceValue(func() string { // each document starts with a healthy cluster
 			return rig.NewCluster(t, 1, "--my-name", "web1", "--label", "role=database").Agents[0].Addr()
@@ -169,12 +171,13 @@ func TestDocuments_commands(t *testing.T) {
 				tried++
 				for i := range args { // keep all connections on loopback
 					args[i] = strings.Replace(args[i], "10.0.0.", "127.0.0.", 1)
+					args[i] = strings.Replace(args[i], "shop.example.com", "127.0.0.1:1", 1)
 				}
 				if slices.Contains(args, "events") { // of a node that is on the list
 					args = strings.Split(strings.Replace(strings.Join(args, "\n"), "db1", "web1", 1), "\n")
 				}
 				env := []string{"AWA_AGENT=" + agent()}
-				if r := program.RunIn(t, t.TempDir(), env, args[0], args[1:]...); r.Code != 0 {
+				if r := program.RunIn(t, dir, env, args[0], args[1:]...); r.Code != 0 {
 					t.Errorf("%s: %s: exit code %d\n%s%s", place, line, r.Code, r.Out, r.Errors)
 				}
 			}
