@@ -85,7 +85,7 @@ func (o *observer) jsonFinding(st awa.ClusterStatus, cause diagnosis.Cause) json
 
 var (
 	htmlCard    = regexp.MustCompile(`(?s)<div class="card [^"]*"><div>(.*?</div>.*?)</div>`)
-	htmlEndOfP  = regexp.MustCompile(`</(p|h2|li)>`)
+	htmlEndOfP  = regexp.MustCompile(`</(p|h2|li)>|</a></ul>`)
 	htmlElement = regexp.MustCompile(`<[^>]*>`)
 )
 
