@@ -57,6 +57,19 @@ func TestBadAnswers_ofOneAddressWarn(t *testing.T) {
 	}
 }
 
+func TestBadAnswers_ofThePreferredIPVersionAreAnOutage(t *testing.T) {
+	for broken, isOutage := range map[string]bool{"2001:db8::1": true, "192.0.2.1": false} {
+		withNewWebsites(t, 1, 1, func(in *internet) {
+			in.change(func() { in.address["site0.test"] = "2001:db8::1 192.0.2.1" })
+			in.watch(2 * time.Minute)
+			in.change(func() { in.behavior[broken] = 500 })
+			if found, _ := in.await(4*time.Minute, failsOrIsMixed); len(found) != 1 || fails(found[0]) != isOutage {
+				t.Errorf("%s is broken: got %+v, want an outage: %v, and otherwise a warning", broken, found, isOutage)
+			}
+		})
+	}
+}
+
 func TestBadAnswers_darkAddressBesideAGoodOneIsNoProblem(t *testing.T) {
 	withNewWebsites(t, 1, 1, func(in *internet) {
 		in.change(func() {
