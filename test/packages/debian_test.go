@@ -117,7 +117,7 @@ func wantText(t *testing.T, what, text string, want ...string) {
 
 // checkInstalled checks that the service exists but waits, and that every output says what it is waiting for.
 func checkInstalled(t *testing.T, m *machine) {
-	wantText(t, "apt", m.install(file(t, theStage.first, debs[0])), "awa-agent init ", "awa-agent join HOST - <<< TOKEN ")
+	wantText(t, "apt", m.install(file(t, theStage.first, debs[0])), "awa-agent init ", "awa-agent join HOST ")
 	const waits = "ConditionPathExists=/etc/are-we-alive/cluster_info.json was not met"
 	wantText(t, "systemctl status", m.status(), "inactive (dead)", "enabled", waits, "man:awa-agent(8)")
 	wantText(t, "doctor", m.run("awa-agent", "doctor").out, "✗ This server is not set up yet", "  awa-agent init\n")

@@ -73,12 +73,12 @@ func TestDebian_examples(t *testing.T) {
 	for _, e := range examples {
 		t.Run(strings.ReplaceAll(e.file, "/", " "), func(t *testing.T) {
 			m.t = t
-			text := m.sh("cat /usr/share/doc/are-we-alive/examples/" + e.file)
+			text := m.sh("cat /usr/share/are-we-alive/" + e.file)
 			commands := headCommands(text)
 			if len(commands) == 0 {
 				t.Fatal("its head has no commands")
 			}
-			m.sh("rm -rf /root/example /etc/are-we-alive/check*.key; cp -r /usr/share/doc/are-we-alive/examples/" +
+			m.sh("rm -rf /root/example /etc/are-we-alive/check*.key; cp -r /usr/share/are-we-alive/" +
 				filepath.Dir(e.file) + " /root/example")
 			m.sh("set -e; cd /root/example; " + e.change)
 			m.follow("cd /root/example\n" + strings.Join(commands, "\n"))

@@ -112,7 +112,7 @@ func (m *monitor) powerOn(name string) {
 
 // setUp follows the documents for one monitoring system.
 func (m *monitor) setUp(system string) {
-	const nrpe = "/usr/share/doc/are-we-alive/examples/nrpe"
+	const nrpe = "/usr/share/are-we-alive/nrpe"
 	switch system {
 	case "telegraf":
 		m.follow(codeOf(m.t, "docs/telegraf.md", "Set up Telegraf")[0])
