@@ -103,3 +103,11 @@ func TestSyncDir(t *testing.T) {
 		t.Errorf("a missing directory gives %v", err)
 	}
 }
+
+func TestWrite_refusesAPathThatEndsInASlash(t *testing.T) {
+	dir := t.TempDir()
+	err := Replace(dir+"/", []byte("new"))
+	if left, _ := os.ReadDir(dir); !errors.Is(err, syscall.EISDIR) || len(left) > 0 {
+		t.Errorf("got %v and the files %v, want a refusal and none", err, left)
+	}
+}

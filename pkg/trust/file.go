@@ -1,7 +1,6 @@
 package trust
 
 import (
-	"bytes"
 	"cmp"
 	"encoding/base64"
 	"errors"
@@ -159,7 +158,7 @@ func ParseKeys(path string, text []byte) ([]Key, error) {
 	if len(text) > maxKeyFile {
 		return nil, badFile(path, 0, "it is larger than %d KiB: this is not a key file", maxKeyFile>>10)
 	}
-	if bytes.HasPrefix(text, []byte{0xff, 0xfe}) || bytes.HasPrefix(text, []byte{0xfe, 0xff}) {
+	if files.IsUTF16(text) {
 		return nil, badFile(path, 0, "it is UTF-16, and must be UTF-8: copy the file itself, not its text "+
 			"from a terminal")
 	}

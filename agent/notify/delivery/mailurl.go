@@ -13,8 +13,6 @@ import (
 	"strings"
 	"time"
 	"unicode"
-
-	"are-we-alive/pkg/words"
 )
 
 // mailSettings is what an smtp URL says. The keys and their meaning are those of shoutrrr v0.13.2.
@@ -222,7 +220,7 @@ func (s *mailSettings) set(key, value string, ignored *ignoredParts) error {
 			s.clientHost = value
 		}
 	case "timeout":
-		timeout, err := words.ParseDuration(value)
+		timeout, err := time.ParseDuration(value) // without days, because the URL is stored and sent as it is
 		if err != nil || timeout <= 0 {
 			ignored.addKey(key, "use a duration, such as 30s")
 			return nil

@@ -9,6 +9,8 @@ import (
 
 	"golang.org/x/text/encoding/unicode"
 	"golang.org/x/text/transform"
+
+	"are-we-alive/pkg/files"
 )
 
 // ErrUnmarkedUTF16 is the refusal of a text that Decode would turn into nonsense.
@@ -19,15 +21,8 @@ var ErrUnmarkedUTF16 = errors.New("it looks like UTF-16 without a byte order mar
 func Decode(from io.Reader) (io.Reader, error) {
 	r := bufio.NewReader(from)
 	start, _ := r.Peek(4) // the next read has the same error
-	if len(start) == 4 && isWideASCII(start) {
+	if files.IsUnmarkedUTF16(start) {
 		return nil, ErrUnmarkedUTF16
 	}
 	return transform.NewReader(r, unicode.BOMOverride(transform.Nop)), nil
-}
-
-// isWideASCII reports whether every second one of four bytes is zero, as in two ASCII characters of UTF-16.
-func isWideASCII(b []byte) bool {
-	isBigEndian := b[0] == 0 && b[1] != 0 && b[2] == 0 && b[3] != 0
-	isLittleEndian := b[0] != 0 && b[1] == 0 && b[2] != 0 && b[3] == 0
-	return isBigEndian || isLittleEndian
 }
