@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"html"
 	"io"
 	"net/http"
 	"os"
@@ -120,7 +121,7 @@ func (a *agent) page() string {
 	if err != nil || resp.StatusCode != http.StatusOK {
 		a.c.t.Fatalf("the page of %s: %s, %v", a.name, resp.Status, err)
 	}
-	return string(text)
+	return html.UnescapeString(string(text))
 }
 
 // redoSetAside reapplies the changes in a set-aside file, as check_awa advises, and removes the file.
