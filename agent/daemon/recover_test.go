@@ -238,7 +238,7 @@ func TestRecover_beyondReach(t *testing.T) {
 		err  awa.PingError
 		want string
 	}{
-		"names": {awa.PingError{Stage: awa.StageResolve, Err: errors.New("no such host")},
+		"names": {awa.PingError{Stage: awa.StageResolve, Err: awa.ErrNoSuchHost},
 			" can't resolve n0 and n1, so their agents may be running: fix its network, DNS or /etc/hosts, and try again"},
 		"no network": {awa.PingError{Stage: awa.StageConnect, Err: syscall.ENETUNREACH},
 			" has no network to n0 and n1, so their agents may be running: fix that, and try again"},

@@ -223,13 +223,13 @@ func (c chance) isTold(t *testing.T, seed uint64) (isTold bool) {
 		var probers [probe.Watchers]probe.Prober
 		for i := range probers {
 			random := rand.New(rand.NewPCG(seed, uint64(i+1)))
-			answer := func(*http.Request) int {
+			dial := func(context.Context, string, string) (net.Conn, error) {
+				behavior := 200
 				if at := time.Since(began); at >= 0 && random.Float64() < c.share(at, i) {
-					return c.behavior
+					behavior = c.behavior
 				}
-				return 200
+				return serve(func(*http.Request) int { return behavior }), nil
 			}
-			dial := func(context.Context, string, string) (net.Conn, error) { return serve(answer), nil }
 			probers[i] = probe.NewTable(t.Context(), probe.Config{Dial: dial})[awa.KindHTTP]
 		}
 		node := websiteNode(1, "192.0.2.1")

@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -47,7 +48,7 @@ type reply struct {
 var (
 	answers   = reply{}
 	blackHole = reply{hangs: true, stage: awa.StageConnect}
-	refuses   = reply{stage: awa.StageConnect, err: errors.New("connection refused")}
+	refuses   = reply{stage: awa.StageConnect, err: syscall.ECONNREFUSED}
 	reset     = reply{stage: awa.StageReply, err: errors.New("connection reset by peer")}
 )
 

@@ -52,7 +52,7 @@ func TestMonitor_Sweep(t *testing.T) {
 		"a silent name server":      {[]reply{nameServer}, "offline resolve: name server 10.0.0.53: no answer", 1000, 0, 300},
 		"no name server is known": {[]reply{{hangs: true, stage: awa.StageResolve}},
 			"offline resolve: no answer within 1s", 1000, 0, 300},
-		"no such host": {[]reply{fails(awa.StageResolve, errors.New("no such host"))},
+		"no such host": {[]reply{fails(awa.StageResolve, awa.ErrNoSuchHost)},
 			"offline resolve: no such host", 0, 0, none},
 
 		"a kept connection, and the cable is pulled": {[]reply{silent, blackHole}, noAnswer, 1000, 0, 300},
