@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"path/filepath"
 	"sync"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -47,7 +48,7 @@ func (w *fakeNetwork) ping(addr string) (awa.Self, error) {
 	defer w.mu.Unlock()
 	b := w.nodes[addr]
 	if b.dead {
-		return awa.Self{}, &awa.PingError{Stage: awa.StageConnect, Err: fmt.Errorf("%s", awa.Refused)}
+		return awa.Self{}, &awa.PingError{Stage: awa.StageConnect, Err: syscall.ECONNREFUSED}
 	}
 	return awa.Self{Name: b.node.Name, UID: b.node.UID, Cluster: "c", Time: time.Now().Unix(), Started: b.started.Unix(),
 		Instance: fmt.Sprint(b.starts), Boot: fmt.Sprint(b.boots), Kinds: awa.LaterKinds()}, nil
