@@ -27,7 +27,7 @@ func TestInstall(t *testing.T) {
 		"ExecStart="+prefix+"/bin/awa-agent run ",
 		`ExecReload=-\+`+prefix+"/bin/awa-agent key refresh")
 	rig.WantText(t, rig.FileText(t, prefix+"/share/are-we-alive/nagios/commands.cfg"), "check_awa")
-	document := groupOf(t, rig.FileText(t, prefix+"/share/doc/are-we-alive/examples/hosts/awa-hosts"), `See (\S+\.md)`)
+	document := groupOf(t, rig.FileText(t, prefix+"/share/are-we-alive/hosts/awa-hosts"), `See (\S+\.md)`)
 	rig.WantText(t, document, "^"+regexp.QuoteMeta(prefix))
 	rig.WantText(t, rig.FileText(t, document), "## Hosts from the node list")
 	rig.WantText(t, runMake("uninstall", "PREFIX="+prefix), "exit 0$")
