@@ -49,7 +49,7 @@ func (d *failingDisk) fail(reads int64, wait time.Duration, want string) {
 func (d *failingDisk) wait(wait time.Duration, want string) {
 	d.t.Helper()
 	for range wait / defaultInterval {
-		time.Sleep(defaultInterval)
+		time.Sleep(defaultInterval) // simulated: the time between two looks
 		d.look(d.t.Context(), confirmations)
 	}
 	d.after(0, awa.FileSystemFailed, want)

@@ -38,8 +38,8 @@ func OpenSecrets(path string, c daemon.Config) string {
 	return fix
 }
 
-// hiddenAddr warns if other users can't find the agent, because only its protected configuration has its address,
-// or because check.json has another one.
+// hiddenAddr warns if other users can't find the agent. Either they can't read the configuration that has its address,
+// or check.json has a different address.
 func hiddenAddr(path string, c daemon.Config) []Finding {
 	if path != awa.ConfigFile {
 		return nil

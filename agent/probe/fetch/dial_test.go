@@ -56,7 +56,7 @@ func TestRequest_connectKeepsOnlyTheFirstConnection(t *testing.T) {
 			Addresses: func(context.Context, string) ([]string, error) { return []string{dark, working}, nil },
 			Dial: func(ctx context.Context, _, addr string) (net.Conn, error) {
 				if addr == working+":80" {
-					time.Sleep(30 * time.Millisecond)
+					time.Sleep(30 * time.Millisecond) // simulated: the round trip
 					return winner, nil
 				}
 				<-ctx.Done() // it succeeds just as it is canceled
