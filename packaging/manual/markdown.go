@@ -7,12 +7,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/yuin/goldmark"
-	"github.com/yuin/goldmark/ast"
-	"github.com/yuin/goldmark/extension"
-	extast "github.com/yuin/goldmark/extension/ast"
-	"github.com/yuin/goldmark/parser"
-	gmtext "github.com/yuin/goldmark/text"
+	"github.com/yuin/goldmark/v2/ast"
+	"github.com/yuin/goldmark/v2/extension"
+	extast "github.com/yuin/goldmark/v2/extension/ast"
+	"github.com/yuin/goldmark/v2/parser"
 )
 
 // Document is a document of the project: Markdown as GitHub shows it.
@@ -27,8 +25,8 @@ func ReadDocument(path string) (*Document, error) {
 	if err != nil {
 		return nil, err
 	}
-	md := goldmark.New(goldmark.WithExtensions(extension.GFM), goldmark.WithParserOptions(parser.WithAutoHeadingID()))
-	return &Document{b, md.Parser().Parse(gmtext.NewReader(b))}, nil
+	p := parser.New(parser.WithExtensions(extension.NewGFMParser()), parser.WithAutoHeadingID())
+	return &Document{b, p.Parse(b)}, nil
 }
 
 // Block is a block of code.
@@ -47,10 +45,9 @@ func (d *Document) Code() []Block {
 			switch n := n.(type) {
 			case *ast.Heading:
 				section = d.plain(n)
-			case *ast.FencedCodeBlock:
-				all = append(all, Block{string(n.Language(d.source)), d.lines(n), section})
 			case *ast.CodeBlock:
-				all = append(all, Block{"", d.lines(n), section})
+				language, _ := n.Language(d.source)
+				all = append(all, Block{language, n.Value.Str(d.source), section})
 			}
 		})
 	}
@@ -74,11 +71,11 @@ func (d *Document) Links() []string {
 	d.walk(d.root, func(n ast.Node) {
 		switch n := n.(type) {
 		case *ast.Link:
-			all = append(all, string(n.Destination))
+			all = append(all, n.Destination.Str(d.source))
 		case *ast.Image:
-			all = append(all, string(n.Destination))
+			all = append(all, n.Destination.Str(d.source))
 		case *ast.AutoLink:
-			all = append(all, string(n.URL(d.source)))
+			all = append(all, n.Destination.Str(d.source))
 		}
 	})
 	return all
@@ -88,9 +85,9 @@ func (d *Document) Links() []string {
 func (d *Document) Headings() (texts, anchors []string) {
 	d.walk(d.root, func(n ast.Node) {
 		if h, ok := n.(*ast.Heading); ok {
-			id, _ := h.AttributeString("id")
-			b, _ := id.([]byte)
-			texts, anchors = append(texts, d.plain(h)), append(anchors, string(b))
+			id, _ := h.Attribute("id")
+			texts = append(texts, d.plain(h))
+			anchors = append(anchors, id.Str(d.source))
 		}
 	})
 	return texts, anchors
@@ -108,22 +105,16 @@ func (d *Document) walk(n ast.Node, f func(ast.Node)) {
 func (d *Document) plain(n ast.Node) string {
 	var b strings.Builder
 	d.walk(n, func(n ast.Node) {
-		if t, ok := n.(*ast.Text); ok {
-			b.Write(t.Segment.Value(d.source))
-			if t.SoftLineBreak() || t.HardLineBreak() {
+		switch n := n.(type) {
+		case *ast.Text:
+			b.WriteString(n.Value.Value(d.source))
+			if n.SoftLineBreak() || n.HardLineBreak() {
 				b.WriteByte(' ')
 			}
+		case *ast.CodeSpan:
+			b.WriteString(n.Value.Value(d.source))
 		}
 	})
-	return b.String()
-}
-
-func (d *Document) lines(n ast.Node) string {
-	var b strings.Builder
-	for i := range n.Lines().Len() {
-		line := n.Lines().At(i)
-		b.Write(line.Value(d.source))
-	}
 	return b.String()
 }
 
@@ -187,14 +178,14 @@ func (m *mdoc) block(n ast.Node) {
 		default:
 			m.line(".Pp\n.Sy %s", escape(m.plain(n)))
 		}
-	case *ast.Paragraph, *ast.TextBlock:
+	case *ast.Paragraph:
 		if _, picture := n.FirstChild().(*ast.Image); picture {
 			return
 		}
 		m.paragraph()
 		m.line("%s", m.text(n))
-	case *ast.FencedCodeBlock:
-		m.literal(m.lines(n))
+	case *ast.CodeBlock:
+		m.literal(n.Value.Str(m.source))
 	case *ast.List:
 		m.list(n)
 	case *extast.Table:
@@ -240,28 +231,35 @@ func (m *mdoc) list(l *ast.List) {
 func (m *mdoc) table(t *extast.Table) {
 	var heads []string
 	m.line(".Bl -tag -width Ds")
-	for row := t.FirstChild(); row != nil; row = row.NextSibling() {
-		i := 0
-		for cell := row.FirstChild(); cell != nil; cell, i = cell.NextSibling(), i+1 {
-			_, isHead := row.(*extast.TableHeader)
-			switch text := m.text(cell); {
-			case isHead:
+	m.walk(t, func(n ast.Node) {
+		switch n := n.(type) {
+		case *extast.TableHeader:
+			for cell := range n.Children() {
 				heads = append(heads, strings.TrimSpace(m.plain(cell)))
-			case i == 0:
-				m.line(".It %s", strings.ReplaceAll(text, "\n", " "))
-			case text == "":
-			default:
-				if i > 1 {
-					m.line(".br")
-				}
-				if len(heads) > 2 && heads[i] != "" {
-					text = escape(heads[i]) + ": " + text
-				}
-				m.line("%s", text)
 			}
+		case *extast.TableRow:
+			m.row(n, heads)
+		}
+	})
+	m.b.WriteString(".El\n")
+}
+
+func (m *mdoc) row(row *extast.TableRow, heads []string) {
+	for i, cell := range slices.Collect(row.Children()) {
+		switch text := m.text(cell); {
+		case i == 0:
+			m.line(".It %s", strings.ReplaceAll(text, "\n", " "))
+		case text == "":
+		default:
+			if i > 1 {
+				m.line(".br")
+			}
+			if len(heads) > 2 && heads[i] != "" {
+				text = escape(heads[i]) + ": " + text
+			}
+			m.line("%s", text)
 		}
 	}
-	m.b.WriteString(".El\n")
 }
 
 // text returns running text, a line for each sentence.
@@ -279,19 +277,16 @@ func (m *mdoc) inline(n ast.Node, b *strings.Builder) {
 	for c := n.FirstChild(); c != nil; c = c.NextSibling() {
 		switch c := c.(type) {
 		case *ast.Text:
-			b.WriteString(escape(string(c.Segment.Value(m.source))))
-			if c.SoftLineBreak() || c.HardLineBreak() {
-				b.WriteByte(' ')
-			}
+			b.WriteString(escape(m.plain(c)))
 		case *ast.CodeSpan:
 			b.WriteString(`\fB` + escape(m.plain(c)) + `\fR`)
-		case *ast.Emphasis:
+		case *ast.Emphasis, *ast.Strong:
 			b.WriteString(`\fI`)
 			m.inline(c, b)
 			b.WriteString(`\fR`)
 		case *ast.Link:
 			m.inline(c, b)
-			if page := pages[strings.TrimSuffix(filepath.Base(string(c.Destination)), ".md")]; page != "" {
+			if page := pages[strings.TrimSuffix(filepath.Base(c.Destination.Str(m.source)), ".md")]; page != "" {
 				b.WriteString(" (" + escape(page) + ")")
 			}
 		default:

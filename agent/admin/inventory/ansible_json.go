@@ -9,7 +9,7 @@ import (
 
 	"are-we-alive/pkg/words"
 
-	"go.yaml.in/yaml/v3"
+	"go.yaml.in/yaml/v4"
 )
 
 var (

@@ -7,7 +7,7 @@ import (
 
 	"are-we-alive/pkg/words"
 
-	"go.yaml.in/yaml/v3"
+	"go.yaml.in/yaml/v4"
 )
 
 // This file reads mappings and values from a tree of yaml.Node, which keeps line numbers and the order of keys. The

@@ -6,12 +6,11 @@ import (
 	"io"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 
 	"are-we-alive/pkg/words"
 
-	"go.yaml.in/yaml/v3"
+	"go.yaml.in/yaml/v4"
 )
 
 const (
@@ -25,7 +24,6 @@ var (
 	yamlStart = regexp.MustCompile(`\A(\s*(#.*|%.*|---.*)\n)*(---)?\s*(\{|[^\s\[#;-][^\n=,]*:(\s|\z))`)
 	// yamlInventoryKey matches a key of a group, or of a plugin configuration.
 	yamlInventoryKey = regexp.MustCompile(`(?m)[ \t{,]["']?(hosts|children)["']?[ \t]*:|^["']?plugin["']?[ \t]*:`)
-	yamlErrorLine    = regexp.MustCompile(`^yaml: (?:line (\d+): )?`)
 )
 
 // isAnsibleYAML reports whether text looks like an inventory in YAML, a plugin configuration or an encrypted file. Ask
@@ -72,11 +70,12 @@ func (y yamlInventory) parse(text string) *yaml.Node {
 		case errors.Is(err, io.EOF):
 			return top
 		case err != nil:
-			line := 1
-			if found := yamlErrorLine.FindStringSubmatch(err.Error()); found != nil {
-				line, _ = strconv.Atoi(cmp.Or(found[1], "1"))
+			line, cause := 1, err.Error()
+			if failure, ok := errors.AsType[*yaml.LoadError](err); ok {
+				line = cmp.Or(failure.Mark.Line, 1)
+				cause = failure.Message
 			}
-			y.stop(line, "it is not valid YAML: %s", yamlErrorLine.ReplaceAllString(err.Error(), ""))
+			y.stop(line, "it is not valid YAML: %s", cause)
 			return &yaml.Node{}
 		case len(document.Content) == 0 || isNullNode(document.Content[0]):
 		case !top.IsZero():
