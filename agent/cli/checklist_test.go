@@ -18,8 +18,8 @@ import (
 func statusWithChecks(agents int, nameFormat string) awa.ClusterStatus {
 	status := awa.ClusterStatus{Nodes: []awa.NodeStatus{{Node: awa.Node{Name: "printer"}, Verdict: awa.Offline}}}
 	for i := 1; i <= agents; i++ {
-		n := awa.NodeStatus{Node: awa.Node{Name: fmt.Sprintf(nameFormat, i), UID: "uid"}, Verdict: awa.Online, Self: &awa.Self{}}
-		n.Checks = []awa.CheckResult{{Name: "disk", State: awa.CheckOK}}
+		n := awa.NodeStatus{Node: awa.Node{Name: fmt.Sprintf(nameFormat, i), UID: "uid"}, Verdict: awa.Online, Self: &awa.Self{},
+			Checks: []awa.CheckResult{{Name: "disk", State: awa.CheckOK}}}
 		switch {
 		case i == 3:
 			n = awa.NodeStatus{Node: n.Node, Verdict: awa.Offline}

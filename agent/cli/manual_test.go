@@ -114,10 +114,10 @@ func TestManual_schema(t *testing.T) {
 		Nodes: 1, Online: 1, More: 1, OpenMore: 1, Repeat: 1e9, Events: []notify.Event{{Host: "h", Port: &port,
 			Labels: map[string]string{"a": "b"}, Severity: "ok", Headline: "h", Advice: "a", On: "n1", Announced: true,
 			Peer: "n2",
-			Event: awa.Event{ID: 0, At: time.Unix(1, 0), Kind: awa.EventOnline, NodeID: 1, Node: "n1", Verdict: awa.Online,
-				Before: awa.Offline, Lasted: 1e9, Away: 1e9, Why: "w", SeenBy: []string{"n1"}, Code: awa.DiskFull,
-				Cause: "c", Detail: "d", State: awa.CheckWarning, StopReason: awa.StopReboot, Crashed: true,
-				Killed: &awa.Kill{}}}}}
+			ID:   0, At: time.Unix(1, 0), Kind: awa.EventOnline, NodeID: 1, Node: "n1", Verdict: awa.Online,
+			Before: awa.Offline, Lasted: 1e9, Away: 1e9, Why: "w", SeenBy: []string{"n1"}, Code: awa.DiskFull,
+			Cause: "c", Detail: "d", State: awa.CheckWarning, StopReason: awa.StopReboot, Crashed: true,
+			Killed: &awa.Kill{}}}}
 	text, err := json.Marshal(m)
 	var full map[string]any
 	if err == nil {

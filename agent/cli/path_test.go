@@ -29,7 +29,7 @@ func TestPathAccept_allLeavesOutWhatNeverWorked(t *testing.T) {
 	t.Parallel()
 	st := awa.ClusterStatus{Agent: "n1"}
 	for i, self := range []awa.Self{
-		{Sees: []uint64{4, 5, 6}, NeverReached: []uint64{5}, Vitals: awa.Vitals{BrokenPaths: []awa.BrokenPath{{Peer: "n4"}}}},
+		{Sees: []uint64{4, 5, 6}, NeverReached: []uint64{5}, BrokenPaths: []awa.BrokenPath{{Peer: "n4"}}},
 		{Sees: []uint64{4, 5, 6}, NeverReached: []uint64{5}},
 		{Sees: []uint64{6}},
 		{Sees: []uint64{1, 6}},

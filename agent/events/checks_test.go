@@ -16,7 +16,7 @@ import (
 func TestRecorder_Swept_endOfAFailingCheck(t *testing.T) {
 	db1 := func(self *awa.Self, checks ...awa.CheckResult) []awa.NodeStatus {
 		return []awa.NodeStatus{{Node: awa.Node{ID: 2, Name: "db1"}, Verdict: awa.Online, Self: self,
-			Vitals: awa.Vitals{Checks: checks}}}
+			Checks: checks}}
 	}
 	answer := &awa.Self{}
 	failing := db1(answer, awa.CheckResult{Name: "raid", State: awa.CheckCritical})

@@ -21,7 +21,7 @@ func TestRecorder_Swept_recordsALossyPath(t *testing.T) {
 	recorder.LoadActive()
 	lossy := &awa.Loss{Paths: []awa.LossyPath{{From: "web1", Percent: 16}}}
 	for _, loss := range []*awa.Loss{lossy, lossy, {}, {}} {
-		nodes := []awa.NodeStatus{{Node: awa.Node{ID: 2, Name: "db1"}, Verdict: awa.Online, Vitals: awa.Vitals{Loss: loss}}}
+		nodes := []awa.NodeStatus{{Node: awa.Node{ID: 2, Name: "db1"}, Verdict: awa.Online, Loss: loss}}
 		st := awa.ClusterStatus{Nodes: nodes}
 		recorder.Swept(st, diagnosis.Diagnose(st, time.Now()), time.Hour)
 	}

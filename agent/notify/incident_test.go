@@ -12,9 +12,9 @@ import (
 
 // told returns the record of a message about n9. second is when it was sent.
 func told(by string, second int64, severity awa.Severity, incident string) sentEvent {
-	r := sentEvent{By: by, Stamp: start.UnixMilli() + 1000*second, Incident: incident}
-	r.NodeID = 9
-	r.Node = "n9"
+	r := sentEvent{By: by, Stamp: start.UnixMilli() + 1000*second, Incident: incident,
+		NodeID: 9,
+		Node:   "n9"}
 	r.At = time.UnixMilli(r.Stamp)
 	r.Severity = severity
 	return r

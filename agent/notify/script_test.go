@@ -106,7 +106,7 @@ until [ "$(wc -l <PIDS)" = 2 ]; do sleep 0.01; done`,
 			if err != nil || len(strings.Fields(string(b))) == 0 {
 				t.Fatalf("the script noted the children %q (%v), want at least one", b, err)
 			}
-			for _, text := range strings.Fields(string(b)) {
+			for text := range strings.FieldsSeq(string(b)) {
 				pid, err := strconv.Atoi(text)
 				testaid.NoError(t, err)
 				testaid.Await(t, 20*time.Second, func() error {

@@ -29,7 +29,7 @@ func newWorld(t *testing.T) *world {
 		watch: diagnosis.Watch{Now: now, Since: began, Interval: awa.DefaultWatch}}
 	for i, name := range []string{"web1", "web2", "db1"} {
 		w.status.Nodes = append(w.status.Nodes, awa.NodeStatus{Node: awa.Node{ID: uint64(i + 1), Name: name, UID: name},
-			Verdict: awa.Online, Since: began, Self: &awa.Self{Started: began.Unix()}, Vitals: awa.Vitals{Loss: &awa.Loss{}}})
+			Verdict: awa.Online, Since: began, Self: &awa.Self{Started: began.Unix()}, Loss: &awa.Loss{}})
 	}
 	w.web1, w.web2, w.db1 = &w.status.Nodes[0], &w.status.Nodes[1], &w.status.Nodes[2]
 	return w

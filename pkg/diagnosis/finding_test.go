@@ -92,11 +92,11 @@ func TestNetworkOf(t *testing.T) {
 		"it said goodbye":             {[]awa.NodeStatus{stopped}, network{}},
 		"maintenance":                 {[]awa.NodeStatus{maintained}, network{}},
 		"an unknown name": {[]awa.NodeStatus{unresolved(awa.CauseNoSuchHost)},
-			network{Network: Network{CantResolve: true}}},
+			network{CantResolve: true}},
 		"silent name servers, and a server refuses": {[]awa.NodeStatus{unresolved(awa.CauseNameServer), refusing("n3")},
-			network{Network: Network{CantResolve: true}}},
+			network{CantResolve: true}},
 		"an agent calls": {[]awa.NodeStatus{failed("n2", awa.Unreachable, awa.StageConnect, awa.CauseNoAnswer), silent("n3")},
-			network{Network: Network{CantCall: true}}},
+			network{CantCall: true}},
 	} {
 		if got := networkOf(statusOf(test.others...)); got != test.want {
 			t.Errorf("%s: got %+v, want %+v", name, got, test.want)

@@ -89,7 +89,7 @@ func TestTable_glanceFits(t *testing.T) {
 		if n := strings.Count(got, "long"); n != awa.MaxChecks*awa.MaxCheckText/5 {
 			t.Errorf("%d words of the outputs are left at %d columns", n, width)
 		}
-		for _, line := range strings.Split(got, "\n") {
+		for line := range strings.SplitSeq(got, "\n") {
 			if utf8.RuneCountInString(line) > width {
 				t.Errorf("wider than %d columns: %q", width, line)
 			}

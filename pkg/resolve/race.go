@@ -121,9 +121,7 @@ func (r *race) try(ctx context.Context) {
 	r.running = append(r.running, a)
 	r.tried++
 	r.next.Reset(AttemptDelay)
-	r.dials.Add(1)
-	go func() {
-		defer r.dials.Done()
+	r.dials.Go(func() {
 		began := time.Now()
 		a.Conn, a.Err = r.dial(ctx, "tcp", net.JoinHostPort(a.Addr, r.port))
 		a.Took = time.Since(began)
@@ -137,5 +135,5 @@ func (r *race) try(ctx context.Context) {
 		if a.Err == nil {
 			a.Conn.Close()
 		}
-	}()
+	})
 }

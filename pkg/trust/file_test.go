@@ -256,7 +256,7 @@ func FuzzParseKeys(f *testing.F) {
 				t.Errorf("ParseKeys: %q, want a short ErrBadInput that names the file", err)
 			}
 			// The error quotes no word of the file that is long enough to be a secret.
-			for _, word := range bytes.Fields(text) {
+			for word := range bytes.FieldsSeq(text) {
 				if len(word) >= 12 && strings.Contains(err.Error(), string(word)) &&
 					!strings.Contains("key file FILE, line, newer version of are-we-alive: cluster", string(word)) {
 					t.Errorf("%q shows %q", err, word)

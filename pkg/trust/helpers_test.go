@@ -111,8 +111,7 @@ func codeOf(err error) awa.Code {
 	if err == nil {
 		return ""
 	}
-	var f *Failure
-	if errors.As(err, &f) {
+	if f, ok := errors.AsType[*Failure](err); ok {
 		return f.Code
 	}
 	return "?"

@@ -202,8 +202,7 @@ func (d *demo) await(n int) error {
 func (d *demo) awaitExit(a *agent) error {
 	err := a.cmd.Wait()
 	a.cmd = nil
-	var exit *exec.ExitError
-	if errors.As(err, &exit) {
+	if _, ok := errors.AsType[*exec.ExitError](err); ok {
 		return nil
 	}
 	return err

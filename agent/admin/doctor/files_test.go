@@ -15,7 +15,7 @@ func TestUnreachableXFS(t *testing.T) {
 	closed := filepath.Join(t.TempDir(), "closed")
 	testaid.NoError(t, os.Mkdir(closed, 0))
 	hidden := filepath.Join(closed, "my data")
-	e := &exam{Server: Server{User: User{"agent", cmp.Or(os.Geteuid(), 1), 7}, XFSMounts: []string{"/", "/srv", hidden}}}
+	e := &exam{User: User{"agent", cmp.Or(os.Geteuid(), 1), 7}, XFSMounts: []string{"/", "/srv", hidden}}
 	found := unreachableXFS(t.Context(), e)
 	if len(found) != 1 || !found[0].Warning || !strings.Contains(found[0].Text, hidden) ||
 		found[0].Commands[0] != "namei -l '"+hidden+"'" {

@@ -21,7 +21,7 @@ func (a *ansible) server(h *ansibleHost) (ansibleServer, bool) {
 	if h.invalid {
 		return ansibleServer{}, false
 	}
-	s := ansibleServer{Server: Server{Name: withoutUser(h.name), Line: h.line}}
+	s := ansibleServer{Name: withoutUser(h.name), Line: h.line}
 	if h.label != "" {
 		s.Labels = map[string]string{"group": h.label}
 	}

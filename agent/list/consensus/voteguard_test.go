@@ -112,9 +112,8 @@ func TestVoteGuard_Heartbeat(t *testing.T) {
 		c.tickUntil("all vote", c.votersAre(0, 1, 2))
 		a, next := c.agents[0], c.agents[1]
 		term, last := a.Last()
-		beat := &raft.AppendEntriesRequest{RPCHeader: raft.RPCHeader{
-			ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(next.uid), Addr: []byte(next.uid),
-		}, Term: term + 1}
+		beat := &raft.AppendEntriesRequest{
+			ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(next.uid), Addr: []byte(next.uid), Term: term + 1}
 		err := next.run.Load().transport.AppendEntries(raft.ServerID(a.uid), raft.ServerAddress(a.uid), beat,
 			new(raft.AppendEntriesResponse))
 		if err != nil {

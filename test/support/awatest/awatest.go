@@ -32,10 +32,8 @@ const Patience = 2 * time.Minute
 
 // Timing is the agents' default timing in tests: fast, but slow enough for a busy machine.
 var Timing = replica.Timing{
-	Timing: consensus.Timing{
-		Heartbeat: time.Second, Commit: 50 * time.Millisecond, Settle: 200 * time.Millisecond,
-		Replace: 2 * time.Second, Tick: 50 * time.Millisecond,
-	},
+	Heartbeat: time.Second, Commit: 50 * time.Millisecond, Settle: 200 * time.Millisecond,
+	Replace: 2 * time.Second, Tick: 50 * time.Millisecond,
 	MoveAfter: 500 * time.Millisecond, TakeOverAfter: 3 * time.Second, EditTimeout: 5 * time.Second,
 }
 
