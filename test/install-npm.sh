@@ -5,7 +5,7 @@
 set -eu
 
 folder="${XDG_CACHE_HOME:-$HOME/.cache}/are-we-alive/npm"
-packages="axe-core@4.14.1 vnu-jar@26.9.27"
+packages="axe-core@4.14.2 vnu-jar@26.10.12"
 
 # Two suites may start this at once.
 mkdir -p "$folder"

@@ -1,9 +1,9 @@
 #!/bin/sh
-# Installs the servers that `make quiet-test` watches: sshd, ufw and MariaDB from Debian, and OpenSSH 10 from
-# conda-forge if micromamba is installed. OpenSSH 10 goes to the user's cache directory.
+# Installs the servers that `make quiet-test` watches: sshd, ufw, fail2ban and MariaDB from Debian, and OpenSSH 10
+# from conda-forge if micromamba is installed. OpenSSH 10 goes to the user's cache directory.
 #
-# No service is started, now or at the next boot, and the firewall is not changed: Debian installs ufw disabled, and
-# MariaDB's core packages have no service.
+# No service is started, now or at the next boot, and the firewall is not changed: Debian installs ufw disabled,
+# MariaDB's core packages have no service, and a new fail2ban is disabled here.
 set -eu
 
 if [ ! -e /usr/sbin/sshd ] && [ "$(id -u)" = 0 ]; then
@@ -12,6 +12,10 @@ if [ ! -e /usr/sbin/sshd ] && [ "$(id -u)" = 0 ]; then
 	echo "== Created /etc/ssh/sshd_not_to_be_run, so that sshd doesn't start at the next boot"
 fi
 "$(dirname "$0")/install-debian.sh" iproute2 iptables openssh-client openssh-server ufw mariadb-server-core mariadb-client-core
+if [ ! -e /usr/bin/fail2ban-server ]; then
+	"$(dirname "$0")/install-debian.sh" fail2ban
+	update-rc.d fail2ban disable
+fi
 
 directory="${XDG_CACHE_HOME:-$HOME/.cache}/are-we-alive/openssh"
 if [ -x "$directory/bin/sshd" ]; then

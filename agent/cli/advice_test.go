@@ -42,7 +42,7 @@ func TestAdvice_commandsParse(t *testing.T) {
 			t.Errorf("%q names no server", advice)
 		}
 		for _, part := range advice.Parts() {
-			args, isOurs := strings.CutPrefix(strings.TrimPrefix(part.Text, "sudo "), "awa-agent ")
+			args, isOurs := strings.CutPrefix(part.Text, "awa-agent ")
 			if !part.Command || !isOurs {
 				continue
 			}

@@ -187,7 +187,7 @@ func hintFor(root *kong.Node, args []string) (hint, bool) {
 	rest := args[known+1:]
 	h := hint{typed: strings.Join(args[:known+1], " ")}
 	if group.Name == "notify" && strings.Contains(word, "://") {
-		h.command = "awa-agent notify add URL --all"
+		h.command = "awa-agent notify add URL"
 		return h, true
 	}
 	meant, ok := guess(word, meanings)
@@ -289,7 +289,7 @@ func guess(word string, meanings []synonym) (synonym, bool) {
 	var known []string
 	byWord := map[string]synonym{}
 	for _, m := range meanings {
-		for _, w := range strings.Fields(m.words) {
+		for w := range strings.FieldsSeq(m.words) {
 			if _, isTaken := byWord[w]; !isTaken {
 				byWord[w] = m
 				known = append(known, w)

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"testing"
+	"time"
 
 	"are-we-alive/pkg/awa"
 )
@@ -34,4 +35,19 @@ func TestNodeMaintain_offlineRefusals(t *testing.T) {
 	} {
 		k.refuses("node maintain --offline "+flags, want)
 	}
+}
+
+func TestNodeMaintain_storesItsStart(t *testing.T) {
+	k := newSickKeeper(t)
+	start := func() string {
+		return awa.KeyMaintenanceSince + `": ?"` + time.UnixMilli(k.self.TimeMS).UTC().Format(time.RFC3339)
+	}
+	first := start()
+	k.run("node maintain sw1 --for 2h")
+	k.self.TimeMS += time.Hour.Milliseconds()
+	k.run("node maintain sw1 --for 2h -o json", first)
+	k.self.TimeMS += 3 * time.Hour.Milliseconds()
+	k.run("node maintain sw1 --for 2h -o json", start())
+	k.run("node maintain sw1 --off -o json", "!"+awa.KeyMaintenanceSince)
+	k.run("changes", "!"+awa.KeyMaintenanceSince)
 }

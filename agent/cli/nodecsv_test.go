@@ -88,5 +88,5 @@ func TestNodeImport_adopt(t *testing.T) {
 	k.save("nodes.csv", "name,url shop,http://127.0.2.4/")
 	k.run(importing+"nodes.csv --prune", "remove +ups", "change +shop +http://127.0.2.4/", "label kept 1 → none",
 		"!kept=", "!unnamed")
-	k.run(importing+"nodes.csv", "Read 1 website from", "Action +Name +URL +Labels")
+	k.run(importing+"nodes.csv --show-all", "Read 1 website from", "Action +Name +URL +Labels")
 }

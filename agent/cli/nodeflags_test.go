@@ -36,7 +36,7 @@ type listKeeper struct {
 // newListKeeper returns an agent whose list has the agent a1, with the label site=b.
 func newListKeeper(t *testing.T) *listKeeper {
 	k := &listKeeper{t: t, dir: t.TempDir(), list: awa.NewList()}
-	k.self = awa.Self{Cluster: "c", History: awa.History{Epoch: 1, ID: "ab"}, TCP: true, Ping: true, UID: awa.NewUID()}
+	k.self = awa.Self{Cluster: "c", History: awa.History{Epoch: 1, ID: "ab"}, UID: awa.NewUID()}
 	k.self.Name, k.self.Leader = "a1", k.self.UID
 	k.addr = testaid.Serve(t, server.NewServer(server.Config{Agent: k, Log: slog.New(slog.DiscardHandler)}))
 	host, port, _ := strings.Cut(k.addr, ":")
@@ -87,7 +87,7 @@ func (k *listKeeper) Changes(since uint64, _ int) ([]awa.Change, error) {
 func (k *listKeeper) Status(awa.StatusQuery) (awa.ClusterStatus, error) {
 	set, err := k.Nodes()
 	self := k.Self()
-	nodes := []awa.NodeStatus{{Node: set.Nodes[0], Verdict: awa.Online, Self: &self, Vitals: awa.Vitals{Checks: self.Checks}}}
+	nodes := []awa.NodeStatus{{Node: set.Nodes[0], Verdict: awa.Online, Self: &self, Checks: self.Checks}}
 	for _, n := range set.Nodes {
 		if slices.Contains(k.online, n.Name) {
 			nodes = append(nodes, awa.NodeStatus{Node: n, Verdict: awa.Online})

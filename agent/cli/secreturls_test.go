@@ -42,7 +42,7 @@ func TestMisplacedURL_isNotPrinted(t *testing.T) {
 
 func TestWithoutSecretURLs_keepsWantedURLs(t *testing.T) {
 	for _, line := range []string{"notify add URL", "notify add --all URL", "notify remove --config /a/b URL",
-		"notify add -- URL",
+		"notify add -- URL", "notify add --local URL",
 		"notify test --config=/a/b", "notify drill a --key-file /a/b", "run --notify-url URL --heartbeat-url=URL --checks URL",
 		"node set a --label wiki=URL --label=b=URL --from c=URL", "node maintain a --reason URL",
 		"node add a https://a.example:443/", "check add a URL", "check add a -- curl --url URL --proxy=URL"} {

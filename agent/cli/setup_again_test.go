@@ -113,7 +113,7 @@ func TestJoin_flagCorrectsTheHostName(t *testing.T) {
 	first, token := startCluster(t, "web1")
 	b := newBareServer(t, "web2")
 	b.mustRun("", &joinCmd{Host: first.addr, Token: []string{token}, MyHost: "127.0.0.1"})
-	b.mustRun("", &joinCmd{Host: first.addr, identityFlags: identityFlags{MyName: "shop"}})
+	b.mustRun("", &joinCmd{Host: first.addr, MyName: "shop"})
 	first.wantNode("shop", "2 shop 127.0.0.1 ")
 }
 
@@ -133,6 +133,38 @@ func TestJoin_reinstalledServerKeepsItsNode(t *testing.T) {
 	b.editConfig(`,"site":"cloud"`, "")
 	b.start(t.Context(), true)
 	first.wantNode("web2", "role=db", "!site")
+}
+
+func TestJoin_namesLostChecks(t *testing.T) {
+	t.Parallel()
+	first, token := startCluster(t, "web1")
+	b := newBareServer(t, "db1")
+	join := func(checks string) string {
+		b.editConfig("{", `{"checks": {`+checks+`}, `)
+		return b.mustRun("", &joinCmd{Host: first.addr, Token: []string{token}, MyHost: "127.0.0.1",
+			MyName: "db1"})
+	}
+	awaitInCheckList := func(text string) {
+		t.Helper()
+		testaid.Await(t, 30*time.Second, func() error {
+			var out strings.Builder
+			args := []string{"check", "list", "--agent", first.addr, "--key-file", first.dir + "/cluster.key"}
+			if run(t.Context(), args, strings.NewReader(""), &out, &out); !strings.Contains(out.String(), text) {
+				return fmt.Errorf("check list prints\n%swant %q in it", &out, text)
+			}
+			return nil
+		})
+	}
+	if out := join(`"disk": "true", "raid": "true", "replica": "true"`); strings.Contains(out, "lost") {
+		t.Errorf("a new server has lost nothing, but it prints\n%s", out)
+	}
+	awaitInCheckList("replica")
+	b.reinstall()
+	awaitInCheckList("can't see the checks of db1")
+	const want = "db1 has lost 2 local checks: raid, replica\n"
+	if out := join(`"disk": "true"`); !strings.Contains(out, want) {
+		t.Errorf("it prints\n%swant %q in it", out, want)
+	}
 }
 
 func TestJoin_reinstalledServerStaysOutboundOnly(t *testing.T) {

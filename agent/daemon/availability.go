@@ -3,6 +3,7 @@ package daemon
 import (
 	"cmp"
 	"context"
+	"net/netip"
 	"slices"
 	"time"
 
@@ -20,6 +21,20 @@ func newEventLog(stored events.Store, cfg Config) *events.Log {
 	sleptBefore := host.Slept()
 	log.Elapsed = func() time.Duration { return awake() + host.Slept() - sleptBefore }
 	return log
+}
+
+// isFarNode implements events.Recorder.IsFar. It looks up no name. A device with a private address is not far, because it
+// is often behind the same router, like a branch's printer in another VLAN.
+func (d *Daemon) isFarNode(n *awa.NodeStatus) bool {
+	if n.Web != nil {
+		return d.isFar(n.Web.Address)
+	}
+	address := n.Node.Host
+	if known := d.names.Remembered(address); len(known) > 0 {
+		address = known[0]
+	}
+	ip, err := netip.ParseAddr(address)
+	return err == nil && !ip.IsPrivate() && d.isFar(address)
 }
 
 // recordTimeout is the least time for an agent's first answer. It must read all its events.

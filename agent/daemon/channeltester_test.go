@@ -41,7 +41,7 @@ func TestChannelTest(t *testing.T) {
 	}
 	self, err := c.Ping(0)
 	testaid.NoError(t, err)
-	if !self.Notifies || self.Channels[0] != (awa.Channel{ID: id}) {
+	if self.Notifies || self.Channels[0] != (awa.Channel{ID: id, State: awa.ChannelFailing, TestFailed: true}) {
 		t.Errorf("after the tests, the agent answers %+v", self)
 	}
 }

@@ -61,7 +61,7 @@ func TestDisks_fullVolumeIsOneAlarmAndStopsNothing(t *testing.T) {
 				cfg.StopReason = func() awa.StopReason { return awa.StopRestart } // or a slow start is an alarm
 			}))
 			c.WaitSame()
-			fake.set(1, disks.Faults{awa.FileSystemFull: "/var/log has no space left"})
+			fake.set(1, disks.Faults{awa.FileSystemFull: {Text: "/var/log has no space left"}})
 			alarm := say.Of(awa.FileSystemFull)
 			chat.awaitTitles(c, alarm.Headline("n1"))
 
@@ -80,7 +80,7 @@ func TestDisks_fullVolumeIsOneAlarmAndStopsNothing(t *testing.T) {
 				t.Errorf("/check ignores the state that was set: %s", text)
 			}
 
-			fake.set(1, disks.Faults{awa.FileSystemFull: "/var/log has no space left, /home has no space left"})
+			fake.set(1, disks.Faults{awa.FileSystemFull: {Text: "/var/log has no space left, /home has no space left"}})
 			twice := alarm.Headline("n1") + "; " + alarm.Headline("n1")
 			chat.awaitTitles(c, twice)
 			fake.set(1, nil)
@@ -99,7 +99,7 @@ func TestDisks_onlyTheOwnDiskCostsTheVote(t *testing.T) {
 	}))
 	c.WaitVoters(3)
 	for i := range c.Len() {
-		fake.set(i, disks.Faults{awa.FileSystemFailed: "/srv was shut down", awa.FileSystemFull: "/tmp is full"})
+		fake.set(i, disks.Faults{awa.FileSystemFailed: {Text: "/srv was shut down"}, awa.FileSystemFull: {Text: "/tmp is full"}})
 	}
 	for i := range c.Len() {
 		awaitDiskFault(t, c, 0, i, awa.FileSystemFailed)
@@ -107,7 +107,7 @@ func TestDisks_onlyTheOwnDiskCostsTheVote(t *testing.T) {
 
 	for _, code := range []awa.HealthCode{awa.DiskFull, awa.DiskReadOnly} {
 		sick := c.Leader()
-		fake.set(sick, disks.Faults{code: "/data is unusable"})
+		fake.set(sick, disks.Faults{code: {Text: "/data is unusable"}})
 		c.Wait("the leader with "+string(code)+" is replaced", func() error {
 			status, err := c.Client().ClusterStatus(t.Context(), c.Addr((sick+1)%c.Len()), true)
 			if err == nil && (len(status.Voters) != 3 || slices.Contains(status.Voters, c.Name(sick))) {

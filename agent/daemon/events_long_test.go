@@ -120,16 +120,19 @@ func TestNotify_restartOfAll(t *testing.T) {
 	server.mu.Lock()
 	server.refuse = nil
 	server.mu.Unlock()
-	awaitTitles := func(pattern string) {
+	// A restart can take longer than the four sweeps that confirm an outage, so people may hear of the agents too.
+	deadNode := regexp.MustCompile(`\b(dead|last)\b`)
+	awaitNames := func(pattern string) {
 		t.Helper()
-		c.Wait("people hear: "+pattern, func() error {
-			if got := server.receivedTitles(); !regexp.MustCompile(pattern).MatchString(got + "; ") {
-				return fmt.Errorf("they heard %q", got)
+		c.Wait("people hear of "+pattern, func() error {
+			titles := server.receivedTitles()
+			if names := strings.Join(deadNode.FindAllString(titles, -1), " "); !regexp.MustCompile(pattern).MatchString(names) {
+				return fmt.Errorf("they heard %q", titles)
 			}
 			return nil
 		})
 	}
-	awaitTitles("^(" + say.Offline("dead") + "; ){1,3}$")
+	awaitNames("^(dead ?){1,3}$")
 	c.MustEdit(0, awatest.CreateEdit("last")) // further repeats would arrive before this message
-	awaitTitles("^(" + say.Offline("dead") + "; ){1,3}" + say.Offline("last") + "; ")
+	awaitNames("^(dead ){1,3}last")
 }

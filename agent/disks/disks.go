@@ -56,8 +56,31 @@ func IsInstalled(configFile, dataDir string) bool {
 	return configFile == awa.ConfigFile || dataDir == awa.DataDir
 }
 
-// Faults says what is wrong, by health code. See awa.Vitals.Disks.
-type Faults = map[awa.HealthCode]string
+// Faults says what is wrong, by health code.
+type Faults map[awa.HealthCode]Fault
+
+// Fault is the reason for one health code.
+type Fault struct {
+	Text string
+	// Volumes are the file systems that Text names, unless the code is about the agent's own disk.
+	Volumes awa.VolumeFaults
+}
+
+// Vitals returns vitals that have nothing but the faults.
+func (all Faults) Vitals() (v awa.Vitals) {
+	if len(all) == 0 {
+		return v
+	}
+	v.Disks = map[awa.HealthCode]string{}
+	v.Volumes = map[awa.HealthCode]awa.VolumeFaults{}
+	for code, fault := range all {
+		v.Disks[code] = fault.Text
+		if len(fault.Volumes) > 0 {
+			v.Volumes[code] = fault.Volumes
+		}
+	}
+	return v
+}
 
 // Monitor watches the disks of a server. It is safe for concurrent use, but Begin and Run must not overlap.
 type Monitor struct {
@@ -111,7 +134,7 @@ func (m *Monitor) Unwatched() []string {
 func (m *Monitor) OwnFault() awa.HealthCode {
 	faults := m.Faults()
 	for _, code := range []awa.HealthCode{awa.DiskReadOnly, awa.DiskFull} {
-		if faults[code] != "" {
+		if faults[code].Text != "" {
 			return code
 		}
 	}
@@ -165,13 +188,13 @@ func (m *Monitor) confirm(active, seen Faults, needed int) Faults {
 	next := Faults{}
 	for _, code := range codes {
 		m.contrary[code]++
-		detail := active[code]
-		if detail == seen[code] || m.contrary[code] >= needed {
+		fault := active[code]
+		if fault.Text == seen[code].Text || m.contrary[code] >= needed {
 			m.contrary[code] = 0
-			detail = seen[code]
+			fault = seen[code]
 		}
-		if detail != "" {
-			next[code] = detail
+		if fault.Text != "" {
+			next[code] = fault
 		}
 	}
 	if len(next) == 0 {
@@ -183,18 +206,20 @@ func (m *Monitor) confirm(active, seen Faults, needed int) Faults {
 func (m *Monitor) logChanges(before, after Faults) {
 	for _, code := range codes {
 		switch {
-		case before[code] == after[code]:
-		case after[code] == "":
+		case before[code].Text == after[code].Text:
+		case after[code].Text == "":
 			m.log.Info("a file system has recovered", "health", string(code))
 		default:
-			m.log.Warn("a file system is full or has failed", "health", string(code), "detail", after[code])
+			m.log.Warn("a file system is full or has an error", "health", string(code), "detail", after[code].Text)
 		}
 	}
 }
 
 // Describe adds the active faults and the unwatched file systems to a ping answer.
 func (m *Monitor) Describe(self *awa.Self) {
-	self.Disks = m.Faults()
+	vitals := m.Faults().Vitals()
+	self.Disks = vitals.Disks
+	self.Volumes = vitals.Volumes
 	self.Unwatched = m.Unwatched()
 	for _, code := range codes {
 		if self.Disks[code] != "" && !code.Has(awa.Derived) && !slices.Contains(self.Health, code) {

@@ -39,7 +39,7 @@ func newServer(t *testing.T) *server {
 			return answer{}
 		}
 		if slices.Contains(s.full, dir) {
-			return answer{space: space{bytes: 1 << 30}}
+			return answer{bytes: 1 << 30}
 		}
 		return answer{}
 	}
@@ -60,7 +60,7 @@ func (s *server) after(looks int, code awa.HealthCode, want string) {
 		s.look(s.t.Context(), confirmations)
 		synctest.Wait()
 	}
-	if got := s.Faults()[code]; got != want {
+	if got := s.Faults()[code].Text; got != want {
 		s.t.Fatalf("%s is %q, want %q", code, got, want)
 	}
 }

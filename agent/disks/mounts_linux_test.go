@@ -3,9 +3,13 @@ package disks
 import (
 	"fmt"
 	"io/fs"
+	"maps"
+	"slices"
 	"testing"
 	"testing/fstest"
 	"time"
+
+	"are-we-alive/pkg/awa"
 )
 
 func TestAddRecords(t *testing.T) {
@@ -82,10 +86,56 @@ func TestAddRecords(t *testing.T) {
 			table := tableOf(test.mounts...)
 			all := fileSystemsOf(table, dataDir)
 			addRecords(all, table, root)
-			if got := all[len(all)-1].failure(); got != test.want {
+			if got := all[len(all)-1].failure().String(); got != test.want {
 				t.Errorf("got %q, want %q", got, test.want)
 			}
 		})
+	}
+}
+
+func TestJudge_ext4ThatHasSurvivedAnError(t *testing.T) {
+	t.Parallel()
+	const read, journal, damagedData = "__ext4_find_entry", "ext4_journal_check_start", 5
+	failed, warns := []awa.HealthCode{awa.FileSystemFailed}, []awa.HealthCode{awa.FileSystemError}
+	for name, test := range map[string]struct {
+		count, code int
+		first, last string // the functions that have reported the errors
+		options     string
+		kernel      string
+		want        []awa.HealthCode
+	}{
+		"one failed read":           {count: 1, code: ext4IOError, first: read, last: read, want: warns},
+		"two failed reads":          {count: 2, code: ext4IOError, first: read, last: read, want: warns},
+		"three failed reads":        {count: 3, code: ext4IOError, first: read, last: read, want: failed},
+		"an unknown count":          {code: ext4IOError, first: read, last: read, want: failed},
+		"an unknown function":       {count: 1, code: ext4IOError, want: failed},
+		"the journal fails first":   {count: 2, code: ext4IOError, first: journal, last: read, want: failed},
+		"the journal fails last":    {count: 2, code: ext4IOError, first: read, last: journal, want: failed},
+		"a write to a dead journal": {count: 1, code: ext4AbortedJournal, first: read, last: read, want: failed},
+		"remount-ro": {count: 1, code: ext4IOError, first: read, last: read, options: "errors=remount-ro",
+			want: failed},
+		"a snapshot":   {count: 1, code: ext4IOError, first: read, last: read, options: "ro norecovery"},
+		"damaged data": {count: 1, code: damagedData, first: read, last: read},
+		"Linux 6.15":   {count: 1, code: ext4IOError, first: read, last: read, kernel: "6.15.0"},
+	} {
+		root := fstest.MapFS{
+			"proc/fs/ext4/sda1/options": {Data: []byte(test.options)},
+			"proc/sys/kernel/osrelease": {Data: []byte(test.kernel)},
+			"sys/dev/block/8:1":         {Mode: fs.ModeSymlink, Data: []byte("../../block/sda/sda1")},
+		}
+		now := time.Now().Unix()
+		for file, value := range map[string]any{
+			"errors_count":     test.count,
+			"first_error_time": now, "first_error_errcode": test.code, "first_error_func": test.first,
+			"last_error_time": now, "last_error_errcode": test.code, "last_error_func": test.last,
+		} {
+			root["sys/fs/ext4/sda1/"+file] = &fstest.MapFile{Data: fmt.Append(nil, value)}
+		}
+		all := []fileSystem{{device: "8:1", kind: "ext4", points: []string{"/srv"}}}
+		addRecords(all, nil, root)
+		if got := slices.Collect(maps.Keys(judge(evidence{fileSystems: all}, nil))); !slices.Equal(got, test.want) {
+			t.Errorf("%s: got %q, want %q", name, got, test.want)
+		}
 	}
 }
 

@@ -4,6 +4,8 @@ package disks
 
 import "io/fs"
 
-func readMounts() ([]mount, error) { return nil, nil }
+func readMountTable(fs.FS) ([]byte, error) { return nil, nil }
+
+func parseMounts([]byte) ([]mount, error) { return nil, nil }
 
 func addRecords([]fileSystem, []mount, fs.FS) {}

@@ -31,30 +31,31 @@ func TestJudge(t *testing.T) {
 		shutDown = " was shut down after an error"
 		pulled   = "a /backup ext4 rw rw,shutdown"
 	)
-	full := answer{space: space{bytes: 1 << 30, freeBytes: 4096}}
-	failed := func(detail string) Faults { return Faults{awa.FileSystemFailed: detail} }
+	type texts = map[awa.HealthCode]string
+	full := answer{bytes: 1 << 30, freeBytes: 4096}
+	failed := func(detail string) texts { return texts{awa.FileSystemFailed: detail} }
 	tests := map[string]struct {
 		mounts     []string
 		answers    map[string]answer // by directory
 		newError   bool              // on the last file system
 		writeError error
 		ignored    []string
-		want       Faults
+		want       texts
 	}{
 		"a healthy server": {},
 		"a full own disk has one code": {answers: map[string]answer{"/": full, dataDir: full},
-			want: Faults{awa.DiskFull: dataDir + noSpace}},
+			want: texts{awa.DiskFull: dataDir + noSpace}},
 		"an own disk without inodes": {answers: map[string]answer{dataDir: {space: space{inodes: 9}}},
-			want: Faults{awa.DiskFull: dataDir + " has no inodes left"}},
+			want: texts{awa.DiskFull: dataDir + " has no inodes left"}},
 		"a quota": {writeError: syscall.EDQUOT,
-			want: Faults{awa.DiskFull: fmt.Sprintf("writing to %s fails (%v)", dataDir, syscall.EDQUOT)}},
+			want: texts{awa.DiskFull: fmt.Sprintf("writing to %s fails (%v)", dataDir, syscall.EDQUOT)}},
 		"a failed own disk has one code": {mounts: []string{"a /var ext4 rw rw,emergency_ro"}, writeError: syscall.EROFS,
-			want: Faults{awa.DiskReadOnly: "writing to " + dataDir + " fails (read-only file system)"}},
+			want: texts{awa.DiskReadOnly: "writing to " + dataDir + " fails (read-only file system)"}},
 		"an I/O error": {writeError: fmt.Errorf("sync: %w", syscall.EIO),
-			want: Faults{awa.DiskReadOnly: "writing to " + dataDir + " fails (input/output error)"}},
+			want: texts{awa.DiskReadOnly: "writing to " + dataDir + " fails (input/output error)"}},
 		"a lack of descriptors": {writeError: syscall.EMFILE},
 		"the own disk can't be ignored": {answers: map[string]answer{dataDir: full}, ignored: []string{"/", dataDir},
-			want: Faults{awa.DiskFull: dataDir + noSpace}},
+			want: texts{awa.DiskFull: dataDir + noSpace}},
 
 		"ext4 after an error": {mounts: []string{"a /srv ext4 rw rw,emergency_ro", "a /mnt/view ext4 ro rw,emergency_ro"},
 			want: failed("/srv" + readOnly)},
@@ -100,9 +101,9 @@ func TestJudge(t *testing.T) {
 			want: failed("/backup" + shutDown)},
 
 		"a full system volume": {mounts: []string{"a /srv/view ext4 rw rw", "a /var/log ext4 rw rw"},
-			answers: map[string]answer{"/var/log": full}, want: Faults{awa.FileSystemFull: "/var/log" + noSpace}},
+			answers: map[string]answer{"/var/log": full}, want: texts{awa.FileSystemFull: "/var/log" + noSpace}},
 		"a full root beside the agent's disk": {mounts: []string{"a /var ext4 rw rw"},
-			answers: map[string]answer{"/": full}, want: Faults{awa.FileSystemFull: "/" + noSpace}},
+			answers: map[string]answer{"/": full}, want: texts{awa.FileSystemFull: "/" + noSpace}},
 		"a large volume with 0.1% left": {mounts: []string{"a /home ext4 rw rw"},
 			answers: map[string]answer{"/home": {space: space{bytes: 1 << 40, freeBytes: 1 << 30}}}},
 		"a small volume with 5% left": {mounts: []string{"a /tmp tmpfs rw rw"},
@@ -124,7 +125,7 @@ func TestJudge(t *testing.T) {
 			all[len(all)-1].hasNewError = test.newError
 			e := evidence{dataDir: dataDir, dataSpace: test.answers[dataDir].space, writeError: test.writeError,
 				fileSystems: all}
-			if got := judge(e, test.ignored); !maps.Equal(got, test.want) {
+			if got := judge(e, test.ignored).Vitals().Disks; !maps.Equal(got, test.want) {
 				t.Errorf("got %q, want %q", got, test.want)
 			}
 		})

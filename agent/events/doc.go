@@ -19,6 +19,7 @@
 //   - Event ids increase without gaps, even across restarts. No event is stored twice.
 //   - Maintenance, and time in which the agent was not watching, count neither as uptime nor as downtime.
 //     But an unplanned outage that began before its maintenance counts to its end, and so does a crash in a gap.
+//   - A History has no downtime of a new node until that has been online. A Record has it, for package availability.
 //   - A History is computed from the events on each call, so it costs nothing until somebody asks.
 //
 // # How a History is made

@@ -10,7 +10,8 @@ import (
 )
 
 func TestCutOff(t *testing.T) {
-	// A node is an agent (a), an outbound-only one (o), one that reboots (r), or a device (d). The first one is asked.
+	// A node is an agent (a), an outbound-only one without a site (o) or at a site (b, c), one that reboots (r), or a device
+	// (d). The first one is asked.
 	for name, c := range map[string]struct{ online, silent, want string }{
 		"its own link":          {"a", "aa", causeCutOff},
 		"nothing fails":         {"aa", "", ""},
@@ -20,6 +21,9 @@ func TestCutOff(t *testing.T) {
 		"the larger part":       {"aaa", "aa", causeSplit},
 		"the smaller part":      {"aa", "aaa", causeCutOff},
 		"a large branch":        {"aa", "ooo", ""},
+		"one site's line":       {"aa", "bb", ""},
+		"the line to two sites": {"aa", "bbc", causeSplit},
+		"one has no site":       {"aa", "bo", ""},
 		"in that branch":        {"ood", "a", causeCutOff},
 		"all devices":           {"a", "dd", causeCutOff},
 		"the only device":       {"a", "d", ""},
@@ -30,7 +34,11 @@ func TestCutOff(t *testing.T) {
 		st := awa.ClusterStatus{Agent: "n0"}
 		for i, kind := range c.online + c.silent {
 			node := awa.Node{ID: uint64(i + 1), Name: fmt.Sprint("n", i), Host: fmt.Sprint("192.0.2.", i+1)}
-			n := awa.NodeStatus{Node: node.WithOutboundOnly(kind == 'o'), Verdict: awa.Online, Since: now}
+			hasSite := kind == 'b' || kind == 'c'
+			if hasSite {
+				node.Labels = map[string]string{"site": string(kind)}
+			}
+			n := awa.NodeStatus{Node: node.WithOutboundOnly(kind == 'o' || hasSite), Verdict: awa.Online, Since: now}
 			if kind != 'd' {
 				n.Node.UID = node.Name
 				n.Self = &awa.Self{Started: 1, Time: 1000}

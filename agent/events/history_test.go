@@ -302,3 +302,21 @@ func TestHistory_leavesOutAPause(t *testing.T) {
 		t.Errorf("the spans are %q, want %q", got, want)
 	}
 }
+
+func TestHistory_hasNoOutageBeforeANewNodeWasOnline(t *testing.T) {
+	log := logOf(minute(60), 1, at(0, awa.Event{Kind: awa.EventJoined}), at(1, offline), at(10, online), at(20, offline),
+		at(25, online))
+	h := historyOf(t, log, awa.NodeStatus{}, lastHour)
+	if h.Uptime.Down() != 5*time.Minute || len(h.Outages) != 1 {
+		t.Errorf("got %+v with %s, want only the second outage", h.Uptime, outagesText(h.Outages))
+	}
+}
+
+func TestHistory_countsACrashThatSeemsToPrecedeTheFirstAnswer(t *testing.T) {
+	crashed := awa.Event{Kind: awa.EventRebooted, Verdict: awa.Online, Crashed: true}
+	log := logOf(minute(60), 1, at(0, awa.Event{Kind: awa.EventJoined}), at(1, online),
+		at(11, awa.Event{Kind: awa.EventWatching, Lasted: minutes(10)}), at(11, crashed))
+	if h := historyOf(t, log, awa.NodeStatus{}, lastHour); h.Uptime.Down() != 10*time.Minute {
+		t.Errorf("got %+v, want the time of the crash", h.Uptime)
+	}
+}

@@ -212,6 +212,7 @@ func TestHistory_random(t *testing.T) {
 			}
 			for _, u := range uptimesOf(t, events.Period{Since: h.From, Until: h.To}, w.store.all, w.last, h.To) {
 				got, want := u.Uptimes[0], h.Nodes[u.ID].Uptime
+				got.Unmeasured = 0                                                                        // a History lacks it
 				if rounded := got.Online - want.Online; time.Duration(rounded).Abs() < time.Microsecond { // for flapping
 					got.Online -= rounded
 					got.Unplanned += rounded

@@ -44,7 +44,11 @@ func dayStarts(now time.Time, period time.Duration) (starts []moment) {
 func (s *summary) of(n *awa.NodeStatus) NodeHistory {
 	t := s.tracks[n.Node.ID]
 	t.finish(n)
-	s.buffer = t.pieces(s.buffer, s.unwatched)
+	countsFrom := t.floor
+	if t.joined != nil { // until a new node has been online, its address may be wrong or not in use yet
+		countsFrom = t.firstUp()
+	}
+	s.buffer = t.pieces(s.buffer, s.unwatched, countsFrom)
 	pieces := s.buffer
 	h := NodeHistory{Codes: t.times, Uptime: t.uptime(pieces, -s.Period, never), Days: s.sumDays(t, pieces)}
 	for i, period := range awa.HistorySpans {

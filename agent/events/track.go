@@ -24,6 +24,8 @@ type track struct {
 	stop    *awa.Goodbye    // nil unless the agent has announced a stop and is not back
 	faults  []fault
 	joined  *moment // nil unless an event has it
+	// firstOnline is the first event that has the node online, or nil. A crash soon after it can replace its step in states.
+	firstOnline *moment
 	maintenances
 	codes
 }
@@ -124,6 +126,9 @@ func (t *track) addVerdict(e *awa.Event, at moment) {
 	}
 	if e.Verdict == awa.Online {
 		t.comeBack(e, at)
+		if t.firstOnline == nil {
+			t.firstOnline = new(at)
+		}
 	}
 	t.skipFirstSweep(at)
 	switch {
@@ -282,6 +287,7 @@ func (r *trackSet) causeOf(e *awa.Event) *cause {
 func (t *track) finish(n *awa.NodeStatus) {
 	t.endAtGap(0)
 	t.finishMaintenance(n.Node)
+	t.finishFailing(n)
 	last := t.states.last()
 	isKnown := n.Verdict != awa.Unjudged || n.NotChecked()
 	if n.Verdict != "" && isKnown && !n.Since.IsZero() && n.Flapping == 0 {
@@ -301,6 +307,20 @@ func (t *track) finish(n *awa.NodeStatus) {
 	if t.stop == nil && n.Goodbye != nil {
 		t.announce(t.moment(n.Goodbye.At), n.Goodbye.Reason)
 	}
+}
+
+// firstUp returns when the node was first online, or never.
+func (t *track) firstUp() moment {
+	first := never
+	if t.firstOnline != nil {
+		first = *t.firstOnline
+	}
+	for _, s := range t.states {
+		if s.value.kind == Online || s.value.kind == Flapping {
+			return min(first, s.at)
+		}
+	}
+	return first
 }
 
 // finishRemoved adds the verdict that a node had at its removal, if the event that began it is missing.

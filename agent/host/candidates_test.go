@@ -1,7 +1,6 @@
 package host
 
 import (
-	"maps"
 	"net"
 	"net/netip"
 	"slices"
@@ -50,16 +49,6 @@ func TestChooseAddresses(t *testing.T) {
 		if got := chooseAddresses(c.own); !slices.Equal(got, c.want) {
 			t.Errorf("%s: got %q, want %q", name, got, c.want)
 		}
-	}
-}
-
-func TestTemporaryAddresses(t *testing.T) {
-	got := temporaryAddresses("20010db8000000000000000000000001 02 40 00 80     eth0\n" +
-		"20010db8000000000000000000000008 02 80 00 a2     eth0\n" +
-		"20010db8000000000000000000000009 02 40 00 01     eth0\n")
-	want := map[netip.Addr]bool{netip.MustParseAddr("2001:db8::8"): true, netip.MustParseAddr("2001:db8::9"): true}
-	if !maps.Equal(got, want) {
-		t.Errorf("got %v, want %v", got, want)
 	}
 }
 

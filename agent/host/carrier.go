@@ -10,7 +10,7 @@ import (
 // reads all interfaces, so don't call it in every sweep.
 func HasLostCarrier() bool {
 	devices, _ := net.Interfaces()
-	addresses := ownAddresses()
+	addresses := ReadAddresses()
 	return len(addresses) > 0 && hasLostCarrier(devices, addresses) // without even loopback, they could not be read
 }
 

@@ -12,19 +12,20 @@ type Lease struct {
 
 // LeaseOf returns the Lease of a host, or nil unless that is the only address of an interface in its subnet. Among several,
 // a new address can't be told from a floating one.
-func LeaseOf(host string) *Lease { return leaseOf(host, ownAddresses()) }
+func LeaseOf(host string) *Lease { return leaseOf(host, ReadAddresses()) }
 
-func leaseOf(host string, all []ownAddress) *Lease {
-	if lease := interfaceOf(host, all); lease != nil && len(lease.among(all)) == 1 {
+func leaseOf(host string, all OwnAddresses) *Lease {
+	if lease := all.InterfaceOf(host); lease != nil && len(lease.Among(all)) == 1 {
 		return lease
 	}
 	return nil
 }
 
 // InterfaceOf is LeaseOf for a host that may have other addresses beside it.
-func InterfaceOf(host string) *Lease { return interfaceOf(host, ownAddresses()) }
+func InterfaceOf(host string) *Lease { return ReadAddresses().InterfaceOf(host) }
 
-func interfaceOf(host string, all []ownAddress) *Lease {
+// InterfaceOf returns the Lease of a host among these addresses, or nil.
+func (all OwnAddresses) InterfaceOf(host string) *Lease {
 	for _, a := range all {
 		if mac := a.device.HardwareAddr.String(); a.ip.String() == host && mac != "" && a.isUsable() {
 			return &Lease{a.device.Name, mac, netip.PrefixFrom(a.ip, a.bits)}
@@ -43,9 +44,10 @@ func (l Lease) Covers(host string) bool {
 }
 
 // Addresses returns the addresses that the interface now has in the subnet.
-func (l Lease) Addresses() []string { return l.among(ownAddresses()) }
+func (l Lease) Addresses() []string { return l.Among(ReadAddresses()) }
 
-func (l Lease) among(all []ownAddress) (found []string) {
+// Among is like Addresses, for addresses that have been read already.
+func (l Lease) Among(all OwnAddresses) (found []string) {
 	for _, a := range all {
 		if l.isOfInterface(a) && a.bits == l.Address.Bits() && l.Address.Contains(a.ip) {
 			found = append(found, a.ip.String())
@@ -54,9 +56,9 @@ func (l Lease) among(all []ownAddress) (found []string) {
 	return found
 }
 
-// InterfaceAddresses returns the addresses of the lease's IP version that the interface now has, in any subnet.
-func (l Lease) InterfaceAddresses() (found []string) {
-	for _, a := range ownAddresses() {
+// InterfaceAddresses returns the addresses of the lease's IP version that the interface has, in any subnet.
+func (l Lease) InterfaceAddresses(all OwnAddresses) (found []string) {
+	for _, a := range all {
 		if l.isOfInterface(a) && a.ip.Is4() == l.Address.Addr().Is4() {
 			found = append(found, a.ip.String())
 		}

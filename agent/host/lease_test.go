@@ -9,7 +9,7 @@ import (
 )
 
 // addressesOf returns addresses that are given as DEVICE=ADDRESS/BITS.
-func addressesOf(text string) (all []ownAddress) {
+func addressesOf(text string) (all OwnAddresses) {
 	for field := range strings.FieldsSeq(text) {
 		device, address, _ := strings.Cut(field, "=")
 		prefix := netip.MustParsePrefix(address)
@@ -30,13 +30,13 @@ func TestLease(t *testing.T) {
 		"eth0=10.1.0.3/24":                  "[]",
 		"eth0=10.0.0.100/32":                "[]",
 	} {
-		if got := fmt.Sprint(lease.among(addressesOf(now))); got != want {
+		if got := fmt.Sprint(lease.Among(addressesOf(now))); got != want {
 			t.Errorf("of %s, it has %s, want %s", now, got, want)
 		}
 	}
 	clone := addressesOf("eth0=10.0.0.33/24")
 	clone[0].device.HardwareAddr = []byte("copy")
-	if got := lease.among(clone); got != nil {
+	if got := lease.Among(clone); got != nil {
 		t.Errorf("on a clone, it has %v", got)
 	}
 	for _, host := range []string{"10.0.0.3", "db1", "192.0.2.1"} {
@@ -48,10 +48,10 @@ func TestLease(t *testing.T) {
 
 func TestInterfaceOf(t *testing.T) {
 	all := addressesOf("eth0=10.0.0.3/24 eth0=10.0.0.100/24")
-	if got := interfaceOf("10.0.0.3", all); got == nil || got.Interface != "eth0" {
+	if got := all.InterfaceOf("10.0.0.3"); got == nil || got.Interface != "eth0" {
 		t.Errorf("beside a floating address, the interface is %+v", got)
 	}
-	if got := interfaceOf("192.0.2.1", all); got != nil {
+	if got := all.InterfaceOf("192.0.2.1"); got != nil {
 		t.Errorf("an address behind NAT has the interface %+v", got)
 	}
 }

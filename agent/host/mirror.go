@@ -1,21 +1,15 @@
 package host
 
 import (
-	"net"
 	"net/netip"
 	"os"
 	"regexp"
 	"slices"
 	"strings"
-	"sync"
-	"time"
 
 	"are-we-alive/pkg/alias"
 	"are-we-alive/pkg/awa"
 )
-
-// bridgesLast is how long the addresses of the bridges are reused, because every probe needs them.
-const bridgesLast = 10 * time.Second
 
 // localhost matches the names that every server has for itself.
 var localhost = regexp.MustCompile(`(?i)^(localhost[46]?|ip6-localhost|ip6-loopback)(\.|$)|\.localhost\.?$`)
@@ -28,16 +22,13 @@ type Mirror struct {
 	self      func() awa.Node
 	addresses func(name string) []string
 	hostName  func() (string, error)
-	read      func() (map[netip.Addr]string, error)
-
-	mu      sync.Mutex
-	bridges map[netip.Addr]string
-	readAt  time.Time
+	own       func() OwnAddresses
 }
 
-// NewMirror returns a Mirror for the agent whose node is self. addresses returns the known addresses of a name at once.
-func NewMirror(self func() awa.Node, addresses func(name string) []string) *Mirror {
-	return &Mirror{self: self, addresses: addresses, hostName: os.Hostname, read: readBridges}
+// NewMirror returns a Mirror for the agent whose node is self. addresses returns the known addresses of a name at once,
+// and own those of this server.
+func NewMirror(self func() awa.Node, addresses func(name string) []string, own func() OwnAddresses) *Mirror {
+	return &Mirror{self: self, addresses: addresses, hostName: os.Hostname, own: own}
 }
 
 // LeadsHere says why a host leads to this server by mistake: "dns1 resolves to 127.0.1.1". It returns "" if it doesn't.
@@ -51,7 +42,7 @@ func (m *Mirror) LeadsHere(host string) string {
 
 func (m *Mirror) whyLocal(host string) string {
 	if ip, err := netip.ParseAddr(host); err == nil {
-		if bridge := m.bridgeWith(ip); bridge != "" {
+		if bridge := m.own().bridgeWith(ip); bridge != "" {
 			return host + " is the address of its bridge " + bridge
 		}
 		return ""
@@ -61,7 +52,7 @@ func (m *Mirror) whyLocal(host string) string {
 		if ip.IsLoopback() || ip.IsUnspecified() { // a name server answers 0.0.0.0 for a name that it blocks
 			return host + " resolves to " + text
 		}
-		if bridge := m.bridgeWith(ip); bridge != "" {
+		if bridge := m.own().bridgeWith(ip); bridge != "" {
 			return host + " resolves to " + text + ", the address of its bridge " + bridge
 		}
 	}
@@ -82,44 +73,14 @@ func (m *Mirror) isMeant(host string) bool {
 	return slices.ContainsFunc([]string{hostName, self.Name, self.Host}, isHost)
 }
 
-// bridgeWith returns the name of the bridge that has an address, or "".
-func (m *Mirror) bridgeWith(ip netip.Addr) string {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if time.Since(m.readAt) > bridgesLast {
-		m.readAt = time.Now()
-		if bridges, err := m.read(); err == nil { // a lack of descriptors must not make a dead node online
-			m.bridges = bridges
+// bridgeWith returns the name of the interface that has an address and leads to this server's guests, or "".
+func (all OwnAddresses) bridgeWith(ip netip.Addr) string {
+	ip = ip.Unmap()
+	for _, a := range all {
+		// An address without a network floats, or is that of a Kubernetes service, whose traffic is passed on.
+		if a.ip == ip && a.bits < ip.BitLen() && guestDevice.MatchString(a.device.Name) {
+			return a.device.Name
 		}
 	}
-	return m.bridges[ip.Unmap()]
-}
-
-// readBridges returns the names of the interfaces that lead to this server's guests, by their addresses.
-func readBridges() (map[netip.Addr]string, error) {
-	devices, err := net.Interfaces()
-	if err != nil {
-		return nil, err
-	}
-	return bridgesOf(devices, (*net.Interface).Addrs)
-}
-
-func bridgesOf(devices []net.Interface, addrsOf func(*net.Interface) ([]net.Addr, error)) (map[netip.Addr]string, error) {
-	bridges := map[netip.Addr]string{}
-	for _, device := range devices {
-		if !guestDevice.MatchString(device.Name) {
-			continue
-		}
-		addrs, err := addrsOf(&device)
-		if err != nil {
-			return nil, err
-		}
-		for _, addr := range addrs {
-			// An address without a network floats, or is that of a Kubernetes service, whose traffic is passed on.
-			if p, err := netip.ParsePrefix(addr.String()); err == nil && !p.IsSingleIP() {
-				bridges[p.Addr()] = device.Name
-			}
-		}
-	}
-	return bridges, nil
+	return ""
 }

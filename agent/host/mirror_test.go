@@ -2,13 +2,8 @@ package host
 
 import (
 	"cmp"
-	"net"
-	"net/netip"
 	"strings"
-	"syscall"
 	"testing"
-	"testing/synctest"
-	"time"
 
 	"are-we-alive/pkg/awa"
 )
@@ -16,20 +11,9 @@ import (
 // newTestMirror returns the Mirror of the node web1 on the server vm7. Every name has the given addresses.
 func newTestMirror(ownHost, addresses string) *Mirror {
 	self := func() awa.Node { return awa.Node{Name: "web1", Host: ownHost} }
-	m := NewMirror(self, func(string) []string { return strings.Fields(addresses) })
+	own := addressesOf("eth0=192.0.2.1/24 br0=10.0.0.1/24 docker0=172.17.0.1/16 kube-ipvs0=10.96.0.1/32")
+	m := NewMirror(self, func(string) []string { return strings.Fields(addresses) }, func() OwnAddresses { return own })
 	m.hostName = func() (string, error) { return "vm7.a.test", nil }
-	cidrs := map[string]string{"eth0": "192.0.2.1/24", "br0": "10.0.0.1/24", "docker0": "172.17.0.1/16",
-		"kube-ipvs0": "10.96.0.1/32"}
-	var devices []net.Interface
-	for name := range cidrs {
-		devices = append(devices, net.Interface{Name: name})
-	}
-	m.read = func() (map[netip.Addr]string, error) {
-		return bridgesOf(devices, func(d *net.Interface) ([]net.Addr, error) {
-			ip, network, err := net.ParseCIDR(cidrs[d.Name])
-			return []net.Addr{&net.IPNet{IP: ip, Mask: network.Mask}}, err
-		})
-	}
 	return m
 }
 
@@ -69,22 +53,4 @@ func TestMirror_LeadsHere(t *testing.T) {
 			t.Errorf("%+v: got %q", test, got)
 		}
 	}
-}
-
-func TestMirror_followsTheBridges(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		m := newTestMirror("192.0.2.1", "")
-		want := func(when string, isOwn bool) {
-			t.Helper()
-			if got := m.LeadsHere("172.17.0.1"); (got != "") != isOwn {
-				t.Errorf("%s: got %q", when, got)
-			}
-			<-time.After(2 * bridgesLast)
-		}
-		want("with the bridge", true)
-		m.read = func() (map[netip.Addr]string, error) { return nil, syscall.EMFILE }
-		want("without descriptors", true)
-		m.read = func() (map[netip.Addr]string, error) { return nil, nil }
-		want("without the bridge", false)
-	})
 }

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/diagnosis"
 )
 
 // A line between two sites is blamed if most agents at one of them lose packets with the other site, and at neither site
@@ -65,7 +64,7 @@ func membersOf(nodes []awa.NodeStatus) map[string][]member {
 	members := map[string][]member{}
 	for i := range nodes {
 		st := &nodes[i]
-		site := diagnosis.SiteOf(&st.Node)
+		site := awa.SiteOf(&st.Node)
 		if site == "" || st.Verdict != awa.Online || st.Self == nil || st.Node.IsOutboundOnly() {
 			continue
 		}
@@ -113,7 +112,7 @@ func (all lines) has(site, other string) bool {
 
 // addTo returns an agent's loss with its blamed lines in place of its own reports about sites, and with their paths.
 func (all lines) addTo(loss *awa.Loss, n *awa.Node) *awa.Loss {
-	own := all[diagnosis.SiteOf(n)]
+	own := all[awa.SiteOf(n)]
 	if loss == nil || len(own)+len(loss.Sites) == 0 {
 		return loss
 	}

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"are-we-alive/pkg/diagnosis"
+	"are-we-alive/pkg/awa"
 	"are-we-alive/test/support/testaid"
 )
 
@@ -22,7 +22,7 @@ func newSites(sites int) *site {
 	s := newSite(sites * agentsPerSite)
 	s.labels = map[int]map[string]string{}
 	for i := range s.meters {
-		s.labels[i] = map[string]string{diagnosis.SiteLabel: siteOfAgent(i)}
+		s.labels[i] = map[string]string{awa.SiteLabel: siteOfAgent(i)}
 	}
 	s.run(10)
 	return s

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/diagnosis"
 )
 
 // Outbound-only agents don't learn what the others of their kind have sent. If all of them have a channel, each would
@@ -39,7 +38,7 @@ func (b branches) next(v *view) branches {
 	for i := range v.Nodes {
 		if n := &v.Nodes[i]; n.Node.AcceptsCalls() {
 			b.hasContact = b.hasContact || hasAnswered(n)
-			officeSites[diagnosis.SiteOf(&n.Node)] = true
+			officeSites[awa.SiteOf(&n.Node)] = true
 		}
 	}
 	if !b.hasContact {
@@ -48,7 +47,7 @@ func (b branches) next(v *view) branches {
 	b.able = nil
 	for i := range v.Nodes {
 		n := &v.Nodes[i]
-		site := diagnosis.SiteOf(&n.Node)
+		site := awa.SiteOf(&n.Node)
 		diesWithOffice := site != "" && officeSites[site]
 		mayStayQuiet := n.Node.Ephemeral != "" || n.Node.InMaintenance(v.Now)
 		if isRunningBranch(n) && !diesWithOffice && !mayStayQuiet {

@@ -30,6 +30,26 @@
 // An outbound-only agent comes last, and nobody learns what it has sent. If no other agent with the channel runs, each such
 // agent therefore sends for itself, or a few of them for all (branches.go).
 //
+// # What withholds a message
+//
+// The conditions, in their order. Those that withhold an alarm return a [Reason], which withheld.go records for notify log.
+//
+//   - No finding: no probe saw it, a local check has attempts left, or a temporary node has left (package diagnosis).
+//   - No alarm of its own: it restates another one, or is beyond the limit of paths (diagnosis/survey.go).
+//   - Quiet for all channels: silenced, under maintenance, follows from another problem, or announced (observation.go).
+//   - The channel can't send now: its script can't be run, a message is under way, or the sweep is old (notifier.go), or the
+//     service has only just returned (retest.go).
+//   - No news: the alarm is still open, or the channel's filter leaves it out (decide.go), or it joins the alarm about a
+//     line (episodes.go).
+//   - Not for this agent: it can't judge, or the sender still runs (decide.go), it is beyond a cut (partition.go), it can't
+//     write or reach the service (team.go), or other outbound-only agents speak for it (branches.go).
+//   - Too early for an alarm: it is too short, the channel waits longer, or it may be over (hold.go), all servers have
+//     rebooted (reboot.go), more websites may follow (websites.go), or a crash waits for its outage's end (crash.go).
+//   - Too early for a recovery: it is not stable yet, or more nodes may return (hold.go).
+//   - Not its turn: another agent sends first (team.go).
+//   - Delivery: the pause after a failure, a full message, or no reminder is due (decide.go), or the channel takes no
+//     recoveries (incident.go), or the end is only for scripts (endtext.go).
+//
 // # Invariants
 //
 //   - Sweeps never block: AddSweep and AddEvents only update memory.

@@ -1,6 +1,7 @@
 package notify
 
 import (
+	"context"
 	"net/http"
 	"slices"
 	"testing"
@@ -17,7 +18,8 @@ func (o *office) setStatus(status int) { o.locked(func() { o.status = status }) 
 func (o *office) test(d *Dispatcher) {
 	url := o.chat[0].URL
 	sender := delivery.Sender{URL: url, Dial: d.agent.Dial}
-	d.NoteAnswer(url.ID(), sender.Send(o.t.Context(), url.TestText("n1")))
+	send := func(ctx context.Context) error { return sender.Send(ctx, url.TestText("n1")) }
+	d.NoteTest(o.t.Context(), url.ID(), send(o.t.Context()), send)
 }
 
 func (o *office) wantFailing(d *Dispatcher, want bool) {
@@ -92,7 +94,9 @@ func TestRefusal_isNoPauseAndNoOutage(t *testing.T) {
 			o.setStatus(status)
 			o.test(o.agents[0])
 			o.want(time.Minute)
-			o.wantFailing(o.agents[0], false)
+			if refused := o.agents[0].allNotifiers()[0].refusal.String(); refused != "" {
+				t.Errorf("the status %d is the refusal %q", status, refused)
+			}
 		})
 	}
 }

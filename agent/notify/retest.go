@@ -28,7 +28,7 @@ func (n *notifier) compareReachability() (nobodyReaches bool) {
 		return false
 	}
 	t := n.teamIn(v, known)
-	if n.refusal.isOverForAMate(t) {
+	if n.refusal.isOverForAMate(t) || n.failedTest.isOverForAMate(t) {
 		n.noteAnswer(nil)
 	}
 	n.mu.Lock()

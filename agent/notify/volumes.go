@@ -2,9 +2,8 @@ package notify
 
 import (
 	"slices"
-	"strings"
 
-	"are-we-alive/pkg/diagnosis"
+	"are-we-alive/pkg/awa"
 )
 
 // maxToldVolumes limits the file systems that an open alarm remembers. A finding names fewer.
@@ -13,16 +12,15 @@ const maxToldVolumes = 64
 // hasNewVolume reports whether a finding lists a file system that its open alarm has never named. So one that comes and
 // goes is told once.
 func (c change) hasNewVolume(alarm sentEvent) bool {
-	told := diagnosis.SplitFaults(alarm.Volumes)
-	isNew := func(fault string) bool { return !slices.Contains(told, fault) }
-	return c.finding.IsAboutVolumes() && slices.ContainsFunc(diagnosis.SplitFaults(c.finding.Detail), isNew)
+	told := awa.ParseVolumeFaults(alarm.Volumes).Strings()
+	isNew := func(f awa.VolumeFault) bool { return !slices.Contains(told, f.String()) }
+	return slices.ContainsFunc(c.finding.Volumes, isNew)
 }
 
-// withVolumes returns the value of sentEvent.Volumes once a finding's detail has been sent too. It drops the oldest.
-func withVolumes(told, detail string) string {
-	current := diagnosis.SplitFaults(detail)
-	isCurrent := func(fault string) bool { return slices.Contains(current, fault) }
-	earlier := slices.DeleteFunc(diagnosis.SplitFaults(told), isCurrent)
+// withVolumes returns the value of sentEvent.Volumes once some file systems have been named too. It drops the oldest.
+func withVolumes(told string, current awa.VolumeFaults) string {
+	isCurrent := func(f awa.VolumeFault) bool { return slices.Contains(current, f) }
+	earlier := slices.DeleteFunc(awa.ParseVolumeFaults(told), isCurrent)
 	room := max(0, maxToldVolumes-len(current))
-	return strings.Join(append(earlier[max(0, len(earlier)-room):], current...), diagnosis.FaultSeparator)
+	return append(earlier[max(0, len(earlier)-room):], current...).String()
 }

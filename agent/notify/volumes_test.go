@@ -20,12 +20,13 @@ func TestChange_hasNewVolume(t *testing.T) {
 		{"/db is read-only, /srv/backup is read-only", true},
 		{"/db is read-only, /srv/archive is read-only, /srv/backup is read-only", false},
 	} {
-		c := change{observation: observation{finding: diagnosis.Finding{Code: awa.FileSystemFailed, Detail: step.detail}}}
+		volumes := awa.ParseVolumeFaults(step.detail)
+		c := change{finding: diagnosis.Finding{Code: awa.FileSystemFailed, Volumes: volumes}}
 		if got := c.hasNewVolume(alarm); got != step.isNews {
 			t.Errorf("%q after %q: got %t, want %t", step.detail, alarm.Volumes, got, step.isNews)
 		}
 		if step.isNews {
-			alarm.Volumes = withVolumes(alarm.Volumes, step.detail)
+			alarm.Volumes = withVolumes(alarm.Volumes, volumes)
 		}
 	}
 }
@@ -33,9 +34,9 @@ func TestChange_hasNewVolume(t *testing.T) {
 func TestWithVolumes_forgetsTheOldest(t *testing.T) {
 	told := ""
 	for i := range 100 {
-		told = withVolumes(told, fmt.Sprintf("/mnt/%d is full", i))
+		told = withVolumes(told, awa.VolumeFaults{awa.NewVolumeFault(fmt.Sprint("/mnt/", i), awa.VolumeNoSpace)})
 	}
-	if got := diagnosis.SplitFaults(told); len(got) != maxToldVolumes || !strings.HasSuffix(told, "/mnt/99 is full") {
+	if got := awa.ParseVolumeFaults(told); len(got) != maxToldVolumes || !strings.HasSuffix(told, "/mnt/99 has no space left") {
 		t.Errorf("got %d entries, want the newest %d: %s", len(got), maxToldVolumes, told)
 	}
 }

@@ -228,7 +228,7 @@ func (c chance) isTold(t *testing.T, seed uint64) (isTold bool) {
 				if at := time.Since(began); at >= 0 && random.Float64() < c.share(at, i) {
 					behavior = c.behavior
 				}
-				return serve(func(*http.Request) int { return behavior }), nil
+				return serve("", func(*http.Request) int { return behavior }), nil
 			}
 			probers[i] = probe.NewTable(t.Context(), probe.Config{Dial: dial})[awa.KindHTTP]
 		}
@@ -239,7 +239,7 @@ func (c chance) isTold(t *testing.T, seed uint64) (isTold bool) {
 			before := last
 			for i, prober := range probers {
 				others := slices.Delete(slices.Clone(before[:]), i, i+1)
-				call := probe.Call{Node: node, IsDisputed: slices.ContainsFunc(others, isNewFailure)}
+				call := probe.Call{Node: node, Place: i, Places: len(probers), IsDisputed: slices.ContainsFunc(others, isNewFailure)}
 				prober(t.Context(), call, func(r probe.Result) { answers <- r })
 				last[i] = <-answers
 			}
@@ -263,7 +263,7 @@ func encloses(bad, good probe.Result) bool {
 	return bad.Web.Confirmed && bad.Web.IsBadAnswer && good.Err == nil && isWithin
 }
 
-// With -v, the test logs the shares that docs/reference/probes.md states.
+// With -v, the test logs the shares that docs/dev/benchmarks.md states.
 func TestBadAnswers_shareOfRunsThatAreTold(t *testing.T) {
 	always := func(share float64) func(time.Duration, int) float64 {
 		return func(time.Duration, int) float64 { return share }

@@ -19,7 +19,7 @@ func faultTimes() []time.Duration {
 	return times
 }
 
-// With -v, the test logs the times that docs/reference/probes.md states.
+// With -v, the test logs the times that docs/reference/alarms.md states.
 func TestWebsites_thatFailTogetherGoOfflineTogether(t *testing.T) {
 	for _, c := range []struct {
 		sites, addresses, behavior int

@@ -13,7 +13,8 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// docs/reference/http-api.md must match the routes, error codes and limits in the code.
+// docs/reference/http-api.md must match the routes, error codes and limits in the code. The calls that only agents
+// make are in docs/dev/rules.md.
 func TestDocument_http(t *testing.T) {
 	read := func(path string) string {
 		t.Helper()
@@ -28,7 +29,7 @@ func TestDocument_http(t *testing.T) {
 			t.Errorf("docs/reference/http-api.md does not say %q", want)
 		}
 	}
-	_, among, _ := strings.Cut(document, "\n## Calls between agents\n")
+	_, among, _ := strings.Cut(read("../../docs/dev/rules.md"), "\n## Calls between agents\n")
 	calls := slices.Concat(routes(), locatorRoutes(), meshRoutes(nil), recordRoutes(nil), channelTestRoutes(nil))
 	for _, r := range append(calls, sharedRoute(nil)) {
 		call := r.method + " " + r.path

@@ -35,7 +35,7 @@ type fakeAgent struct {
 	list    *awa.List
 	changes []awa.Change
 	heardAt uint64 // its state at the last call of Heard
-	probed  []uint64
+	probed  awa.ProbeQuery
 	err     error // if not nil, every method that can fail returns it
 }
 
@@ -153,7 +153,7 @@ func (f *fakeAgent) commit(d *awa.Draft) {
 func (f *fakeAgent) Probe(_ context.Context, q awa.ProbeQuery) []awa.Opinion {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.probed = q.Nodes
+	f.probed = q
 	var all []awa.Opinion
 	for _, n := range f.status.Nodes {
 		if slices.Contains(q.Nodes, n.Node.ID) {

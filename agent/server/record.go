@@ -11,7 +11,7 @@ import (
 	"are-we-alive/pkg/words"
 )
 
-// outageBytes is the approximate size of an awa.Downtime, which a slow client keeps in memory.
+// outageBytes is the approximate size of an awa.Downtime or awa.Remark, which a slow client keeps in memory.
 const outageBytes = 128
 
 // RecordSource has the agents' records.
@@ -47,7 +47,7 @@ func (h *handler) combined(r *request, source RecordSource) error {
 	body.Nodes = []awa.NodeAvailability{}
 	answer := arrayOf(body, nodes, func(n *awa.NodeAvailability) any { return n })
 	for _, n := range nodes {
-		answer.pins.weight += len(n.Outages) * outageBytes
+		answer.pins.weight += (len(n.Outages) + len(n.Remarks)) * outageBytes
 	}
 	return h.answerArray(r.RequestCtx, answer)
 }

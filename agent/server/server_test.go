@@ -90,6 +90,14 @@ func TestServer_raft_closed(t *testing.T) {
 	}
 }
 
+// Once fasthttp has sent a Date, it wakes the process every second.
+func TestServer_sendsNoDate(t *testing.T) {
+	addr, _ := serve(t, newFake(t), nil)
+	if date := roundTrip(t, addr, get("/ping")).Header.Get("Date"); date != "" {
+		t.Errorf("the answer has the date %s", date)
+	}
+}
+
 // The read timeout applies to the whole request, whether the client stalls or sends one byte at a time.
 func TestServer_slow(t *testing.T) {
 	const patience = 300 * time.Millisecond

@@ -208,7 +208,18 @@ func TestProbe_many(t *testing.T) {
 	agent := newFake(t)
 	addr, _ := serve(t, agent, nil)
 	r := roundTrip(t, addr, post("/v1/probe", `{"nodes":[`+strings.Repeat("2,", maxProbe-2)+`1,2]}`))
-	if r.StatusCode != 200 || !slices.Equal(agent.probed, []uint64{1, 2}) {
-		t.Errorf("%s, pinged %v", r.Status, agent.probed)
+	if r.StatusCode != 200 || !slices.Equal(agent.probed.Nodes, []uint64{1, 2}) {
+		t.Errorf("%s, pinged %v", r.Status, agent.probed.Nodes)
+	}
+}
+
+func TestProbe_passesOnMissingGreetings(t *testing.T) {
+	agent := newFake(t)
+	addr, _ := serve(t, agent, nil)
+	client := api.NewClient(api.ClientConfig{})
+	defer client.Close()
+	_, err := client.Opinions(t.Context(), addr, awa.ProbeQuery{Nodes: []uint64{1, 2}, LackGreeting: []uint64{2}})
+	if err != nil || !slices.Equal(agent.probed.LackGreeting, []uint64{2}) {
+		t.Errorf("got %v and the query %+v, want node 2 to lack its greeting", err, agent.probed)
 	}
 }

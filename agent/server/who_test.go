@@ -102,7 +102,6 @@ func ask(conn net.Conn, call, body string) (status int, answer string, err error
 		return 0, "", err
 	}
 	b, err := io.ReadAll(resp.Body)
-	resp.Header.Del("Date")
 	return resp.StatusCode, fmt.Sprint(resp.Header, string(b)), err
 }
 

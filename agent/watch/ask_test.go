@@ -25,7 +25,7 @@ func newStage() stage {
 	}
 	all = append(all, awa.Node{ID: 4, Name: "p1"}.WithPing())
 	m := &Monitor{nodes: map[uint64]*node{}, cfg: Config{Nodes: func() []awa.Node { return all }, Watch: awa.DefaultWatch}}
-	s := &sweep{m: m, list: m.currentList("n1"), self: awa.Self{Ping: true}, began: time.Now().Add(time.Hour)}
+	s := &sweep{m: m, list: m.currentList("n1"), began: time.Now().Add(time.Hour)}
 	s.ownEntry = s.list.own
 	for i := range s.list.nodes {
 		entry := &s.list.nodes[i]
@@ -90,7 +90,7 @@ func TestOnlyWitness_isNotMadeByOldAnswer(t *testing.T) {
 	for _, missed := range [][]uint64{{}, {s.device.entry.ID}} {
 		s.began = s.began.Add(awa.DefaultWatch)
 		answer := s.answerTo("")
-		answer.Self = &awa.Self{TCP: true, Ping: true, Sees: missed}
+		answer.Self = &awa.Self{Sees: missed}
 		s.agent("n2").node.evidence.Add(&verdict.Round{Own: answer})
 		s.noteOnlyWitness(s.device, verdict.Decision{Verdict: awa.Online})
 	}

@@ -61,7 +61,7 @@ func TestMonitor_Events_restart(t *testing.T) {
 		s.sweepAfter(10, answers)
 		s.sweepAfter(0, refuses, "20s n2 offline after 14s: "+down)
 		since(s.sweepAfter(30, s.restarted("c", "boot2", 5), "50s n2 rebooted after 30s: its server was rebooted"), "50s")
-		// Agents of commit d12ac39 report no start time and no boot id. An agent whose clock was set back reports a
+		// An answer can lack the start time and the boot id. An agent whose clock was set back reports a
 		// start time in the future.
 		since(s.sweepAfter(3, s.restarted("d", "", 1e9), "53s n2 restarted after 3s away 3s: its agent was restarted"), "53s")
 		since(s.sweepAfter(3, s.restarted("e", "", -1e9), "56s n2 restarted after 3s away 3s: its agent was restarted"), "56s")

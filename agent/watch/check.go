@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/diagnosis"
 )
 
 // A check is a sweep that a caller waits for.
@@ -121,7 +120,7 @@ func sampleOf(nodes []awa.NodeStatus, uid string) []awa.NodeStatus {
 	}
 	fill(1, func(st *awa.NodeStatus) bool { return st.Node.UID == uid })
 	fill(sampleSize, func(st *awa.NodeStatus) bool {
-		isSameSite := func(i int) bool { return diagnosis.SiteOf(&nodes[i].Node) == diagnosis.SiteOf(&st.Node) }
+		isSameSite := func(i int) bool { return awa.SiteOf(&nodes[i].Node) == awa.SiteOf(&st.Node) }
 		return hasAnswered(st) && !slices.ContainsFunc(chosen, isSameSite)
 	})
 	fill(sampleSize, hasAnswered)

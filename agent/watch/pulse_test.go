@@ -73,9 +73,6 @@ func TestMonitor_Sweep_stood_still_too_late_to_repeat(t *testing.T) {
 		"the port is dead":              {nil, awa.Offline},
 	} {
 		runCase(t, name, agents, func(s *scene) {
-			for _, agent := range s.list {
-				s.editAnswer(agent, func(self *awa.Self) { self.TCP, self.Ping = true, true })
-			}
 			s.setAllReplies(s.list, answers.delayed(200*ms))
 			device := nodes(agents + 1)[agents].WithTCP([]awa.Port{22})
 			device.UID = ""

@@ -37,7 +37,7 @@ func TestMonitor_Sweep_who_answers(t *testing.T) {
 		"another cluster":                 {uid, "c1", self("n7", other, "c2"), "an agent of another cluster answers there (n7)"},
 		"another cluster, all else alike": {uid, "c1", self("n1", uid, "c2"), "an agent of another cluster " +
 			"answers there (n1)"},
-		"itself, from before websites": {uid, "c1", awa.Self{Name: "n1", UID: uid, Cluster: "c1", TCP: true, Ping: true},
+		"itself, from before websites": {uid, "c1", awa.Self{Name: "n1", UID: uid, Cluster: "c1"},
 			"its agent is too old for this cluster"},
 		"the original program": {"", "c1", awa.Self{MacAddr: "x", Version: awa.VersionOriginal}, ""},
 		"the original program, not ours": {uid, "c1", awa.Self{MacAddr: "x", Version: awa.VersionOriginal},

@@ -167,16 +167,16 @@ func (s *snapshot) nextSteps() (all []report.Explanation) {
 	agent := s.status.Agent
 	if !s.status.Insecure { // the join command has the key
 		all = append(all, report.Explanation{
-			Finding:  report.Finding{Headline: "Add another server"},
+			Headline: "Add another server",
 			Sentence: "Install the package there and paste the join command.",
 			Steps:    []words.Step{{Purpose: "Show the command", On: agent, Command: "awa-agent init --show-join"}},
 		})
 	}
 	if s.countNodes(hasChannel) == 0 {
 		all = append(all, report.Explanation{
-			Finding:  report.Finding{Headline: "No agent sends notifications yet"},
+			Headline: "No agent sends notifications yet",
 			Sentence: "Unless your monitoring runs check_awa, add a chat, pager or mail server.",
-			Steps:    []words.Step{{Purpose: "Add its URL", On: agent, Command: "awa-agent notify add URL --all"}},
+			Steps:    []words.Step{{Purpose: "Add its URL", On: agent, Command: "awa-agent notify add URL"}},
 		})
 	}
 	return all

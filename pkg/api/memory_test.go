@@ -1,3 +1,7 @@
+// With the race detector, sync.Pool drops items at random, so encoding/json allocates twice as much.
+
+//go:build !race
+
 package api
 
 import (

@@ -296,7 +296,7 @@ func TestCanonical(t *testing.T) {
 	}
 }
 
-// olderProgram decides edits like the first release (commit d12ac39), which knows only some fields of a node. It
+// olderProgram decides edits like a program with format 1, which knows only some fields of a node. It
 // keeps other keys as they were sent, until null removes them.
 type olderProgram struct {
 	nodes map[uint64]map[string]json.RawMessage

@@ -6,7 +6,7 @@ import (
 )
 
 // This is the only file that reads our own sentences, and it does so only where the field that has the fact is empty:
-// in the events that d12ac39 and bbdfedb stored.
+// in the events that were stored in format 2.
 
 // The prefixes of NodeStatus.Error for each cause. Stored events have them, so they must not change.
 const (

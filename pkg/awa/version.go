@@ -7,14 +7,14 @@ import "runtime/debug"
 const VersionOriginal = "original"
 
 // Version is the program's version, the same for agent and plugin.
-const Version = "0.1.0"
+const Version = "0.2.0"
 
 // packagedCommit is set by packaging/build.sh, because the go command would also count untracked files as changes. It is
 // what follows the "+" in BuildVersion.
 var packagedCommit string
 
-// BuildVersion returns the version that -V prints: "0.1.0+39e6b42" for a commit without the tag of Version, and
-// "0.1.0+39e6b42.changed" for a modified tree. It returns Version for a release, and for a build that recorded no commit.
+// BuildVersion returns the version that -V prints: "0.2.0+39e6b42" for a commit without the tag of Version, and
+// "0.2.0+39e6b42.changed" for a modified tree. It returns Version for a release, and for a build that recorded no commit.
 // Agents compare Version, so that builds of one version count as equal.
 func BuildVersion() string {
 	if packagedCommit != "" {

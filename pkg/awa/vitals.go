@@ -20,6 +20,8 @@ type Vitals struct {
 	// Disks says what is wrong with the server's file systems, by health code: "/var/log has no space left". The codes
 	// are also in Self.Health, unless they are derived. The map must not be modified.
 	Disks map[HealthCode]string `json:"disks,omitempty"`
+	// Volumes has the file systems that the texts in Disks name. Read it with VolumesOf. The map must not be modified.
+	Volumes map[HealthCode]VolumeFaults `json:"volumes,omitempty"`
 }
 
 // ShowProblem reports whether anything is wrong at the time now, which is by the clock of the vitals.
@@ -77,10 +79,11 @@ func (v Vitals) check() error {
 		v.Loss.check(),
 		checkBrokenPaths(v.BrokenPaths),
 		checkDisks(v.Disks),
+		checkVolumes(v.Volumes),
 	)
 }
 
-// maxDiskCodes limits Vitals.Disks. It leaves room for the codes of later versions.
+// maxDiskCodes limits Vitals.Disks and Vitals.Volumes. It leaves room for the codes of later versions.
 const maxDiskCodes = 8
 
 func checkDisks(disks map[HealthCode]string) error {

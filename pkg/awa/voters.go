@@ -7,9 +7,16 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"are-we-alive/pkg/words"
 )
+
+// Majority returns how many of all voters must agree on an edit.
+func Majority(voters int) int { return voters/2 + 1 }
+
+// MaxElectionTime is the longest time without a leader that a normal election explains.
+const MaxElectionTime = 10 * time.Second
 
 // VoterSet is a committed Raft configuration. Use Mark to find the newer of two sets.
 type VoterSet struct {

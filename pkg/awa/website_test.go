@@ -83,3 +83,24 @@ func TestNode_Kind_website(t *testing.T) {
 		t.Errorf("a user's own key http makes the node %s, want tcp", port.Kind())
 	}
 }
+
+func TestParseStatuses(t *testing.T) {
+	for text, want := range map[string]string{
+		"":                     "",
+		"401 200,401":          "200,401",
+		"200-299, 401":         "200-299,401",
+		"200-201,203,204,205":  "200,201,203-205",
+		"300-599,200-399,204":  "200-599",
+		"204-204,597,598,,599": "204,597-599",
+	} {
+		codes, err := awa.ParseStatuses(text)
+		if got := awa.FormatStatuses(codes); err != nil || got != want {
+			t.Errorf("%q: got %q, %v, want %q", text, got, err, want)
+		}
+	}
+	for _, text := range []string{"4O1", "2xx", "99", "600", "299-200", "200-", "-200", "100-299", "200-600", "200-250-299"} {
+		if codes, err := awa.ParseStatuses(text); err == nil {
+			t.Errorf("%q: got %v, want an error", text, codes)
+		}
+	}
+}

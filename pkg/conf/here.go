@@ -79,8 +79,8 @@ func Pastable(line string) string {
 // CommandHere returns an advised command for the agent of the working directory, which has no journal and whose
 // programs are often not in PATH.
 func CommandHere(command string) string {
-	if strings.HasPrefix(command, "journalctl -u awa-agent") {
+	if command == awa.ReadLog.Command {
 		return ShowHereLog
 	}
-	return Pastable(strings.TrimPrefix(command, "sudo "))
+	return Pastable(command)
 }

@@ -49,3 +49,14 @@ func TestHereNote(t *testing.T) {
 		}
 	}
 }
+
+func TestCommandHere(t *testing.T) {
+	for command, want := range map[string]string{
+		awa.ReadLog.Command:       ShowHereLog,
+		awa.ReadKernelLog.Command: awa.ReadKernelLog.Command,
+	} {
+		if got := CommandHere(command); got != want {
+			t.Errorf("CommandHere(%q) = %q, want %q", command, got, want)
+		}
+	}
+}

@@ -118,7 +118,7 @@ func TestReachAdvice(t *testing.T) {
 	}
 	for want, n := range map[string]NotReached{
 		"and open the port in the firewall":                  connect,
-		"follow its new lease":                               with(func(n *NotReached) { n.FollowsLease = true }),
+		"its new DHCP address":                               with(func(n *NotReached) { n.FollowsLease = true }),
 		"If it is open, check the outbound rules of n2":      with(func(n *NotReached) { n.Of = 1 }),
 		"something else answers there":                       with(func(n *NotReached) { n.Verdict = awa.Mismatch }),
 		"the network between them and n1":                    with(func(n *NotReached) { n.Stage = awa.StageReply }),

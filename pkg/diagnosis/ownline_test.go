@@ -9,7 +9,7 @@ import (
 )
 
 func atSite(site string, n awa.NodeStatus) awa.NodeStatus {
-	n.Node.Labels = map[string]string{SiteLabel: site}
+	n.Node.Labels = map[string]string{awa.SiteLabel: site}
 	return n
 }
 
@@ -63,6 +63,31 @@ func TestOwnLine_isInEveryHeadline(t *testing.T) {
 		f.EventDetail(), f.Cause.Caption()} {
 		if !strings.Contains(text, "our own line") {
 			t.Errorf("%q lacks the doubt", text)
+		}
+	}
+}
+
+func TestOwnLine_isDoubtedUnlessAWebsiteBeyondItAnswers(t *testing.T) {
+	dark := func(name string, web awa.WebResult) awa.NodeStatus {
+		web.Address = name
+		return website(silent(name), web)
+	}
+	good := func(isFar bool) awa.NodeStatus { return website(online("blog"), awa.WebResult{IsFar: isFar}) }
+	far, alone := awa.WebResult{IsFar: true}, awa.WebResult{IsFar: true, NoneConnects: true}
+	for name, c := range map[string]struct {
+		websites []awa.NodeStatus
+		want     Cause
+	}{
+		"the only website":               {[]awa.NodeStatus{dark("shop", far)}, OwnLine},
+		"the only website, next door":    {[]awa.NodeStatus{dark("shop", awa.WebResult{})}, NoAnswer},
+		"only one next door answers":     {[]awa.NodeStatus{dark("shop", far), good(false)}, OwnLine},
+		"another far one answers":        {[]awa.NodeStatus{dark("shop", far), dark("wiki", far), good(true)}, NoAnswer},
+		"that answer is from before":     {[]awa.NodeStatus{dark("shop", alone), dark("wiki", alone), good(true)}, OwnLine},
+		"its server is watched, and far": {[]awa.NodeStatus{dark("shop", awa.WebResult{IsFar: true, Server: "db1"})}, NoAnswer},
+	} {
+		st := statusOf(append([]awa.NodeStatus{online("db1")}, c.websites...)...)
+		if got := Diagnose(st, now)[0].Cause; got != c.want {
+			t.Errorf("%s: got %s, want %s", name, got, c.want)
 		}
 	}
 }

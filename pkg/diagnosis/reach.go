@@ -93,7 +93,7 @@ func reachAdvice(own string, n NotReached, missesItself bool) words.Advice {
 	host, _, _ := net.SplitHostPort(n.Addr)
 	switch {
 	case n.FollowsLease:
-		return words.Advise("give the node a minute to follow its new lease. If it doesn't, run {step}", awa.RunDoctor)
+		return words.Advise("run {step}, unless the node moves to its new DHCP address by itself", awa.RunDoctor)
 	case IsLoopbackHost(host):
 		return words.Advise("that is a loopback address, so set my_host to the name or address of the server")
 	case n.Verdict == awa.Mismatch:

@@ -7,12 +7,6 @@ import (
 	"are-we-alive/pkg/words"
 )
 
-// SiteLabel is the label whose value is a node's site.
-const SiteLabel = "site"
-
-// SiteOf returns the site of a node, or "" if it has none.
-func SiteOf(n *awa.Node) string { return n.Labels[SiteLabel] }
-
 // Sites are the two ends of a line, in alphabetical order. The zero Sites mean no line. Agents store and exchange its JSON.
 type Sites [2]string
 
@@ -27,7 +21,7 @@ func (s Sites) String() string {
 
 // sitesOf returns the line that a path runs over, or the zero Sites.
 func sitesOf(a, b *awa.Node) Sites {
-	first, second := SiteOf(a), SiteOf(b)
+	first, second := awa.SiteOf(a), awa.SiteOf(b)
 	if first == "" || second == "" || first == second {
 		return Sites{}
 	}
@@ -72,7 +66,7 @@ func (v *view) isMostOfLine(sites Sites, affected map[[2]uint64]bool) bool {
 	unused := map[[2]uint64]bool{}
 	for i := range v.Nodes {
 		n := &v.Nodes[i]
-		side := slices.Index(sites[:], SiteOf(&n.Node))
+		side := slices.Index(sites[:], awa.SiteOf(&n.Node))
 		isReached := n.Verdict == awa.Online || n.Verdict == awa.Unreachable
 		if side < 0 || !isReached || !n.Node.AcceptsCalls() {
 			continue
@@ -101,7 +95,7 @@ func (v *view) isMostOfLine(sites Sites, affected map[[2]uint64]bool) bool {
 func (v *view) isLossyLine(sites Sites) bool {
 	isOtherEnd := func(s awa.LossySite) bool { return s.Site == sites[1] }
 	return slices.ContainsFunc(v.Nodes, func(n awa.NodeStatus) bool {
-		return SiteOf(&n.Node) == sites[0] && n.Loss != nil && slices.ContainsFunc(n.Loss.Sites, isOtherEnd)
+		return awa.SiteOf(&n.Node) == sites[0] && n.Loss != nil && slices.ContainsFunc(n.Loss.Sites, isOtherEnd)
 	})
 }
 

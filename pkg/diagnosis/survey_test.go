@@ -25,7 +25,7 @@ func TestSurvey_maintenanceSoftensOnlyOtherSites(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			st := statusOf(online("db2"), silent("web1"), silent("web2"))
 			for i, site := range test.sites {
-				st.Nodes[i].Node.Labels = map[string]string{SiteLabel: site}
+				st.Nodes[i].Node.Labels = map[string]string{awa.SiteLabel: site}
 				if i < 2 {
 					st.Nodes[i].Node.Maintenance = now.Add(time.Hour).Format(time.RFC3339)
 				}

@@ -19,7 +19,7 @@ func branchesOf(agents []*awa.NodeStatus) (first []awa.Node) {
 		case !n.Node.IsOutboundOnly() || n.Verdict != awa.Online:
 		case len(first) == 0:
 			first = []awa.Node{n.Node}
-		case SiteOf(&n.Node) != SiteOf(&first[0]):
+		case awa.SiteOf(&n.Node) != awa.SiteOf(&first[0]):
 			return append(first, n.Node)
 		}
 	}
@@ -37,9 +37,9 @@ func (f Finding) unaskedHint() string {
 
 // unaskedLabel returns the value of --from that selects Unasked, or a placeholder.
 func (f Finding) unaskedLabel() string {
-	site := SiteOf(&f.Unasked[0])
+	site := awa.SiteOf(&f.Unasked[0])
 	if needsQuotes := awa.CheckName(site) != nil; needsQuotes || len(f.Unasked) > 1 {
 		return "KEY=VALUE"
 	}
-	return SiteLabel + "=" + site
+	return awa.SiteLabel + "=" + site
 }

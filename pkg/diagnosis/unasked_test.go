@@ -10,7 +10,7 @@ import (
 func TestAdvice_outboundOnlyServerWasNotAsked(t *testing.T) {
 	dark := darkAt("shop", "192.0.2.1")
 	limited := dark
-	limited.Node = dark.Node.WithFrom(map[string]string{SiteLabel: "a"})
+	limited.Node = dark.Node.WithFrom(map[string]string{awa.SiteLabel: "a"})
 	unknown := website(failed("shop", awa.Offline, awa.StageResolve, awa.CauseNoSuchHost), awa.WebResult{})
 	unrouted := website(failed("shop", awa.Offline, awa.StageConnect, awa.CauseNoNetwork), awa.WebResult{})
 	b1, b2 := inBranch("b", online("b1")), inBranch("b", online("b2"))

@@ -45,8 +45,8 @@ func agentless() status {
 func TestText_nodeWithoutAnAgent(t *testing.T) {
 	for name, want := range map[string]string{
 		"ups1":    "AWA OK - ups1 online, 0.203 ms",
-		"nas":     "AWA OK - nas online, 0.204 ms, probed 12 s ago",
-		"bmc7":    "AWA OK - bmc7 online, 0.205 ms, seen by db3, watched from site=b, probed 12 s ago",
+		"nas":     "AWA OK - nas online, 0.204 ms, one of its ports is open, probed 12 s ago",
+		"bmc7":    "AWA OK - bmc7 online, 0.205 ms, port 443 is open, seen by db3, watched from site=b, probed 12 s ago",
 		"bmc8":    "AWA CRITICAL - " + say.NoAnswer.Plugin("bmc8") + ", reported by db3",
 		"printer": "AWA CRITICAL - " + say.PortClosed.Plugin("printer") + " (probed 12 s ago, " + diagnosis.ClosedPortRetry + ")",
 		"switch":  "AWA CRITICAL - " + say.Of(diagnosis.OnlyPing).Port(22, 443).Plugin("switch") + " (probed 12 s ago)",
@@ -54,6 +54,11 @@ func TestText_nodeWithoutAnAgent(t *testing.T) {
 	} {
 		assertMatch(t, judge(t, agentless(), "node="+name).Headline(), want)
 	}
+}
+
+func TestText_sshClaimsMoreThanAnOpenPort(t *testing.T) {
+	st := agentless().with(func(n *node) { n.Node = n.Node.WithTCP([]awa.Port{awa.SSHPort}) }, 5)
+	assertMatch(t, judge(t, st, "node=nas").Headline(), "AWA OK - nas online, 0.204 ms, probed 12 s ago")
 }
 
 func TestFormats_pingNodeHasNoPort(t *testing.T) {

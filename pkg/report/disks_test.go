@@ -17,13 +17,15 @@ func TestFileSystemCodes_settings(t *testing.T) {
 		"full":                 {code: awa.FileSystemFull, want: Warning},
 		"full, --wait":         {code: awa.FileSystemFull, settings: Settings{IgnorePast: true}, want: OK},
 		"full, --ready":        {code: awa.FileSystemFull, settings: Settings{Ready: true}, want: OK},
+		"an error":             {code: awa.FileSystemError, want: Warning},
+		"an error, --ready":    {code: awa.FileSystemError, settings: Settings{Ready: true}, want: OK},
 		"failed":               {code: awa.FileSystemFailed, want: Critical},
 		"failed, --ready":      {code: awa.FileSystemFailed, settings: Settings{Ready: true}, want: Critical},
 		"full, with its state": {awa.FileSystemFull, Settings{Ready: true}, "FILESYSTEM_FULL=critical", Critical},
 	} {
 		t.Run(name, func(t *testing.T) {
 			db1 := awa.NodeStatus{Node: awa.Node{ID: 1, Name: "db1", UID: "db1"}, Verdict: awa.Online,
-				Vitals: awa.Vitals{Disks: map[awa.HealthCode]string{test.code: "/var/log"}}}
+				Disks: map[awa.HealthCode]string{test.code: "/var/log"}}
 			st := awa.ClusterStatus{Agent: "db1", Leader: "db1", Voters: []string{"db1"}, Nodes: []awa.NodeStatus{db1}}
 			if !test.code.Has(awa.Derived) {
 				st.Health = []awa.Condition{test.code.Condition("db1")}

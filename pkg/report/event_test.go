@@ -82,11 +82,11 @@ func TestHappenings(t *testing.T) {
 		{At: at(0), Kind: awa.EventJoined, NodeID: 6, Node: "t1", Added: true},
 		{At: at(0), Kind: awa.EventJoined, NodeID: 7, Node: "t2", Added: true},
 	}) {
-		got = append(got, h.Text)
+		got = append(got, h.Subject+"|"+h.Text)
 	}
-	want := []string{"n3 and n4 are offline", "n5 is offline", say.DiskFull.Headline("n1") + " (DISK_FULL)",
-		"n1 and n2 are offline: no answer",
-		"n1 is online", "n1 and n2 joined", "t1 and t2 were added"}
+	want := []string{"n3 and n4|are offline", "n5|is offline", "|" + say.DiskFull.Headline("n1") + " (DISK_FULL)",
+		"n1 and n2|are offline: no answer",
+		"n1|is online", "n1 and n2|joined", "t1 and t2|were added"}
 	if !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}

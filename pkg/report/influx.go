@@ -17,7 +17,7 @@ import (
 )
 
 // Influx writes the result as Influx line protocol: one awa_cluster line, an awa_health line for each active health
-// code, an awa_node line for each node, and an awa_check line for each local check. docs/reference/outputs.md lists
+// code, an awa_node line for each node, and an awa_check line for each local check. docs/reference/fields.md lists
 // their tags and fields. If no agent answered, the only line is awa_cluster.
 //
 // Timestamps are the check's time in nanoseconds. They come from the local clock, because a wrong or false agent time
@@ -118,7 +118,7 @@ func keysOf[T any](columns []column[T]) []columnKey {
 
 // tag declares a tag, which is omitted if its value is empty.
 func tag[T any](name, help string, value func(*Result, T) string) column[T] {
-	return column[T]{columnKey: columnKey{name: name, kind: "tag", help: help}, tagValue: value}
+	return column[T]{name: name, kind: "tag", help: help, tagValue: value}
 }
 
 // fieldType lists the types of a field's value. A float must be finite.
@@ -140,7 +140,7 @@ func optional[T any, V fieldType](name, help string, value func(*Result, T) (V, 
 		encoded, _ := encodeValue(v)
 		return encoded, isSet
 	}
-	return column[T]{columnKey: columnKey{name: name, kind: kind, help: help}, fieldValue: encode}
+	return column[T]{name: name, kind: kind, help: help, fieldValue: encode}
 }
 
 // encodeValue returns a value as it is stored, and the name of its type in the reference.

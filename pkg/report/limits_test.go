@@ -34,6 +34,7 @@ func TestText_remarksOnRangesWithoutEffect(t *testing.T) {
 	for settings, want := range map[string]string{
 		"rtt-warning=100":            ". --rtt-warning 100 means 100" + means + "100ms",
 		"rtt-critical=~:20":          ". --rtt-critical 20 means 20" + means + "20ms",
+		"response-warning=2000":      ". --response-warning 2000 means 2000" + means + "2000ms",
 		"rtt-warning=100ms":          "",
 		"rtt-warning=100s":           "",
 		"rtt-warning=1":              "",

@@ -22,7 +22,7 @@ var meshPoints = measurement[*Matrix]{
 
 var pathPoints = measurement[*MatrixPath]{
 	name: "awa_path",
-	help: "With `--mesh`, one point for each [path](#paths).",
+	help: "With `--mesh`, one point for each [path](outputs.md#paths).",
 	columns: []column[*MatrixPath]{
 		tag("from", "the agent that has measured it", func(_ *Result, p *MatrixPath) string { return p.From }),
 		tag("to", "the agent at its other end", func(_ *Result, p *MatrixPath) string { return p.To }),
@@ -40,7 +40,7 @@ var pathPoints = measurement[*MatrixPath]{
 
 var linePoints = measurement[*sites.Line]{
 	name: "awa_line",
-	help: "With `--mesh`, one point for each [line](#sites) and direction, with any number of agents.",
+	help: "With `--mesh`, one point for each [line](outputs.md#sites) and direction, with any number of agents.",
 	columns: []column[*sites.Line]{
 		tag("from_site", "the site that has measured it; omitted for agents without a site",
 			func(_ *Result, l *sites.Line) string { return l.From }),

@@ -14,7 +14,7 @@ import (
 func TestResult_Reaches(t *testing.T) {
 	reporting := cluster(4).withRange(1, 3, notSeeing())
 	pinged := func(n *node) { n.Node = n.Node.WithPing() }
-	canPing := func(n *node) { n.Self = &awa.Self{Sees: []uint64{}, Ping: true, TCP: true} }
+	canPing := func(n *node) { n.Self = &awa.Self{Sees: []uint64{}} }
 	byPort := func(n *node) { n.Node = n.Node.WithTCP([]awa.Port{22}) }
 	longDead := both(silent, func(n *node) { n.Since = now.Add(-time.Hour) })
 	siteB := map[string]string{"site": "b"}

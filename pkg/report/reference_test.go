@@ -11,7 +11,7 @@ import (
 	"testing"
 )
 
-const referenceFile = "../../docs/reference/outputs.md"
+const referenceFile = "../../docs/reference/fields.md"
 
 func readReference(t *testing.T) string {
 	t.Helper()

@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/diagnosis"
 	"are-we-alive/pkg/sites"
 	"are-we-alive/pkg/words"
 )
@@ -89,11 +88,11 @@ func (m Matrix) hintOnSinglePaths() string {
 	if _, worst := m.List(1); len(worst) > 0 && worst[0].State < PathUp {
 		return "For single paths, select one agent, as with --node " + safe(worst[0].From)
 	}
-	return "For single paths, select fewer agents, as with --label " + diagnosis.SiteLabel + "=NAME"
+	return "For single paths, select fewer agents, as with --label " + awa.SiteLabel + "=NAME"
 }
 
 func lineCell(l sites.Line) textCell {
-	rtt, loss := MatrixPath{Path: awa.Path{RTT: l.RTT, Loss: l.Loss}}.Texts()
+	rtt, loss := MatrixPath{RTT: l.RTT, Loss: l.Loss}.Texts()
 	cell := textCell{text: cmp.Or(rtt, l.Word())}
 	if l.HasLoss() {
 		cell.text += " (" + loss + ")"

@@ -177,7 +177,7 @@ func TestTable_countsAdviceThatIsLeftOut(t *testing.T) {
 // Many agents with one health code share a line, except for the queried agent, whose text has details.
 func TestTable_healthCodes(t *testing.T) {
 	assertMatch(t, render(t, "table", judge(t, fullDisks(80), ""), report.Options{}), "…(80 nodes online)\n"+
-		"DISK_FULL on app001: the disk of app001 is full, so it misses changes. Free disk space\n"+
+		"DISK_FULL on app001: the disk on app001 is full, so it misses changes. Free disk space\n"+
 		"DISK_FULL on app002-app080: "+say.DiskFull.Headline("app002-app080")+". Free disk space\nName …")
 
 	lost := web(3).withVoters("web1 web2 web3").with(refusing, 2, 3)

@@ -49,6 +49,9 @@ func TestInflux_aliveRank(t *testing.T) {
 	silenced := func(ago time.Duration) func(*node) {
 		return both(silent, func(n *node) { n.Node.Maintenance = awa.MaintenanceUntilOnline(now.Add(-ago)) })
 	}
+	silencedFor := func(ago time.Duration) func(*node) {
+		return both(silent, both(maintained, func(n *node) { n.Node = n.Node.WithMaintenanceSince(now.Add(-ago)) }))
+	}
 	for name, test := range map[string]struct {
 		st   status
 		want string
@@ -58,6 +61,8 @@ func TestInflux_aliveRank(t *testing.T) {
 		"maintenance":                {agents(3).with(maintained, 2, 3).with(silent, 3), "0 - -"},
 		"a silenced outage":          {agents(2).with(silenced(time.Second), 2), "0 1"},
 		"an outage in a maintenance": {agents(2).with(silenced(time.Hour), 2), "0 -"},
+		"silenced for a time":        {agents(2).with(silencedFor(time.Second), 2), "0 1"},
+		"an outage in such a time":   {agents(2).with(silencedFor(time.Hour), 2), "0 -"},
 		"a silenced shutdown":        {agents(2).with(both(stopped(awa.StopShutdown, time.Hour), silenced(0)), 2), "0 -"},
 		"a silenced reboot":          {agents(2).with(both(stopped(awa.StopReboot, time.Minute), silenced(0)), 2), "0 -"},
 		"a silenced overdue reboot":  {agents(2).with(both(stopped(awa.StopReboot, time.Hour), silenced(0)), 2), "0 1"},

@@ -57,7 +57,7 @@ func NewPool(nodes []awa.NodeStatus) *Pool {
 	p := &Pool{lines: map[[2]int]*tally{}, offline: map[int]int{}}
 	indexes := map[string]int{}
 	for i := range nodes {
-		indexes[diagnosis.SiteOf(&nodes[i].Node)] = 0
+		indexes[awa.SiteOf(&nodes[i].Node)] = 0
 	}
 	p.sites = slices.SortedFunc(maps.Keys(indexes), compare)
 	if len(p.sites) == 0 || p.sites[0] == "" {
@@ -69,7 +69,7 @@ func NewPool(nodes []awa.NodeStatus) *Pool {
 	p.ends = make(map[string]end, len(nodes))
 	for i := range nodes {
 		n := &nodes[i]
-		p.ends[n.Node.Name] = end{site: indexes[diagnosis.SiteOf(&n.Node)], isDead: diagnosis.IsDead(n.Verdict)}
+		p.ends[n.Node.Name] = end{site: indexes[awa.SiteOf(&n.Node)], isDead: diagnosis.IsDead(n.Verdict)}
 	}
 	return p
 }
@@ -102,7 +102,7 @@ func (p *Pool) Add(path awa.Path, isLossy bool) {
 	key := [2]int{from.site, to.site}
 	t := p.lines[key]
 	if t == nil {
-		t = &tally{Line: Line{From: p.sites[from.site], To: p.sites[to.site]}}
+		t = &tally{From: p.sites[from.site], To: p.sites[to.site]}
 		p.lines[key] = t
 	}
 	t.Paths++

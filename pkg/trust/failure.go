@@ -114,8 +114,7 @@ func (k *Keyring) ClientError(err error) error {
 		return failure(ErrNoCertificate, err, "it wants a certificate and got none: name the key file (--key-file, "+
 			"check_awa -k)")
 	case isAlert(err, byPeer):
-		return failure(ErrRefused, err, "it ended the TLS connection (%v): check its log, or correct the address if it "+
-			"is not an agent", err)
+		return failure(ErrRefused, err, "the other side broke off the TLS connection, and may not be an agent (%v)", err)
 	case errors.Is(err, errHandshakeTooLarge):
 		return failure(awa.ErrNoAgent, err, "its %v, so it is not an agent: correct the address", errHandshakeTooLarge)
 	case strings.HasPrefix(err.Error(), "tls: server's certificate contains an unsupported type of public key"):

@@ -1,6 +1,7 @@
 package trust
 
 import (
+	"context"
 	"crypto/tls"
 	"errors"
 	"fmt"
@@ -75,6 +76,14 @@ type serverConn struct {
 // Handshake runs the handshake unless it has already run. fasthttp looks
 // for this method.
 func (c *serverConn) Handshake() error { return c.handshake() }
+
+// HandshakeContext is like Handshake, but closes the connection if ctx ends first. net/http calls this method, and the
+// embedded tls.Conn's version would not report a failure.
+func (c *serverConn) HandshakeContext(ctx context.Context) error {
+	stop := context.AfterFunc(ctx, func() { c.NetConn().Close() })
+	defer stop()
+	return c.handshake()
+}
 
 // Read runs the handshake first.
 func (c *serverConn) Read(p []byte) (int, error) {

@@ -30,7 +30,7 @@ var (
 // of nodes is limited.
 const (
 	denseFactor = 4
-	nodeFactor  = 16
+	nodeFactor  = 17
 	nodesMemory = awa.MaxRead * 2 << 10
 	spareMemory = 4 << 10
 )

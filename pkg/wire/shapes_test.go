@@ -47,6 +47,7 @@ func TestNodeStatus_embedsItsVitals(t *testing.T) {
 		{Crash: &awa.Crash{At: 1, Back: 2}},
 		{Loss: &awa.Loss{Percent: 5}, BrokenPaths: []awa.BrokenPath{{Peer: "db1", Since: 1}}},
 		{Disks: map[awa.HealthCode]string{awa.FileSystemFull: "/tmp has no space left"}},
+		{Volumes: map[awa.HealthCode]awa.VolumeFaults{awa.FileSystemFull: {{Point: "/tmp", Kind: awa.VolumeNoSpace}}}},
 	} {
 		n := awa.NodeStatus{Node: awa.Node{Port: 1}, Vitals: vitals, Self: &awa.Self{Vitals: vitals}}
 		for _, shape := range []any{NewNodeStatus(n), NewBriefNodeStatus(n)} {

@@ -56,9 +56,20 @@ func (a Advice) Parts() (all []AdvicePart) {
 // String returns the advice as whole sentences: "On db1, run systemctl start awa-agent".
 func (a Advice) String() string { return WithoutMarks(a.sentences()) }
 
-// sentences adds the server, the capital letter and the period. No period follows a command, because it would be pasted
-// with it.
+// WithoutPeriod is String for a text that continues.
+func (a Advice) WithoutPeriod() string { return WithoutMarks(a.withStart()) }
+
+// sentences adds the last period to withStart. None follows a command, because it would be pasted with it.
 func (a Advice) sentences() string {
+	text := a.withStart()
+	if text == "" || strings.HasSuffix(text, commandMark) {
+		return text
+	}
+	return text + "."
+}
+
+// withStart returns Do with the server and the capital letter.
+func (a Advice) withStart() string {
 	text := a.Do
 	switch {
 	case text == "":
@@ -68,10 +79,7 @@ func (a Advice) sentences() string {
 	case startsWithWord(text):
 		text = strings.ToUpper(text[:1]) + text[1:]
 	}
-	if strings.HasSuffix(text, commandMark) {
-		return text
-	}
-	return text + "."
+	return text
 }
 
 // startsWithWord reports whether text starts with a lower-case word, as opposed to a name such as web1.

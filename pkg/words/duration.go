@@ -26,7 +26,7 @@ func ParseDuration(s string) (time.Duration, error) {
 }
 
 // WithoutDays rewrites a duration that has days, such as "1d12h" to "36h", and returns any other text as it is. Files,
-// the node list and requests get this spelling, because the last release reads no other.
+// the node list and requests get this spelling: the node list takes no other, and stored settings are compared as text.
 func WithoutDays(s string) string {
 	d, err := ParseDuration(s)
 	switch {
@@ -104,14 +104,25 @@ func LastedExactly(d time.Duration) string {
 }
 
 // Period formats the period that a figure covers, in whole words: "5 minutes", "24 hours", "7 days".
-func Period(d time.Duration) string {
+func Period(d time.Duration) string { return Count(wholeUnits(d)) }
+
+// FirstPeriod is like Period for the time since a start: "first minute", "first 5 minutes".
+func FirstPeriod(d time.Duration) string {
+	n, unit := wholeUnits(d)
+	if n == 1 {
+		return "first " + unit
+	}
+	return "first " + Count(n, unit)
+}
+
+func wholeUnits(d time.Duration) (n int, unit string) {
 	switch {
 	case d < time.Hour:
-		return Count(max(1, int(d/time.Minute)), "minute")
+		return max(1, int(d/time.Minute)), "minute"
 	case d < 2*day:
-		return Count(int(d/time.Hour), "hour")
+		return int(d / time.Hour), "hour"
 	}
-	return Count(int(d.Round(day)/day), "day")
+	return int(d.Round(day) / day), "day"
 }
 
 // Latency formats a round trip or a response time with two or three digits: "0.2 ms", "12 ms", "1.2 s".

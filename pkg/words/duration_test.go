@@ -85,6 +85,16 @@ func TestLastedExactly(t *testing.T) {
 	}
 }
 
+func TestFirstPeriod(t *testing.T) {
+	for d, want := range map[time.Duration]string{
+		time.Second: "first minute", 11 * time.Minute: "first 11 minutes", time.Hour: "first hour",
+	} {
+		if got := words.FirstPeriod(d); got != want {
+			t.Errorf("%v: got %q, want %q", d, got, want)
+		}
+	}
+}
+
 func TestPeriod(t *testing.T) {
 	for d, want := range map[time.Duration]string{
 		0: "1 minute", 59 * time.Minute: "59 minutes", 119 * time.Minute: "1 hour", 47 * time.Hour: "47 hours",

@@ -66,6 +66,13 @@ func TestClip(t *testing.T) {
 	}
 }
 
+func TestOneLine_keepsJoiners(t *testing.T) {
+	const text = "\u0646\u0631\u0645\u200c\u0627\u0641 \U0001f469\u200d\U0001f4bb"
+	if got := words.OneLine(text); got != text {
+		t.Errorf("got %+q, want %+q", got, text)
+	}
+}
+
 func TestOneLine(t *testing.T) {
 	if got := words.OneLine("a\nb\t\x1b[0m\xff\u202eü"); got != "a b ?[0m??ü" {
 		t.Errorf("got %q", got)

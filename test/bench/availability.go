@@ -17,26 +17,29 @@ import (
 )
 
 // availabilityAgents is the size of the cluster whose report is measured.
-const availabilityAgents = 200
+const availabilityAgents = 250
 
-// availability measures the report for 90 days. The first agent is a process of each version in turn.
+// availability measures both reports for 90 days. The first agent is a process of each version in turn.
 func availability(ctx context.Context, b *bench) error {
 	versions, err := b.versions()
 	if err != nil {
 		return err
 	}
-	var took pair[float64]
+	flags := []string{"--availability", "--outages"}
+	took := make([]pair[float64], len(flags))
 	err = b.withPast(ctx, availabilityAgents, func(start func(version) (*agentProcess, error)) error {
 		for i, v := range versions {
 			a, err := start(v)
 			if err != nil {
 				return err
 			}
-			reports, err := timeReports(ctx, a, availabilityAgents, "--availability")
+			reports, err := timeReports(ctx, a, availabilityAgents, flags...)
 			if err = errors.Join(err, a.stop()); err != nil {
 				return err
 			}
-			took[i] = ms(reports["--availability"].medianTime())
+			for j, flag := range flags {
+				took[j][i] = ms(reports[flag].medianTime())
+			}
 		}
 		return nil
 	})
@@ -44,7 +47,9 @@ func availability(ctx context.Context, b *bench) error {
 		return err
 	}
 	b.columns()
-	b.bothAtMost("events --availability --since 90d", took, 1.5*took[released], "%.0f ms")
+	for j, flag := range flags {
+		b.bothAtMost("events "+flag+" --since 90d", took[j], 1.1*took[j][released], "%.0f ms")
+	}
 	return nil
 }
 

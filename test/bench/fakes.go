@@ -253,8 +253,6 @@ func fakeSelf(i int, started time.Time) awa.Self {
 		Led:      uint64((time.Hour + now.Sub(started)).Seconds()),
 		Version:  awa.Version,
 		Sees:     []uint64{},
-		TCP:      true,
-		Ping:     true,
-		Vitals:   awa.Vitals{Loss: &awa.Loss{}},
+		Loss:     &awa.Loss{},
 	}
 }

@@ -3,6 +3,8 @@ package main
 import (
 	"context"
 	"errors"
+	"io"
+	"net"
 	"os"
 	"path/filepath"
 	"slices"
@@ -19,35 +21,61 @@ const (
 	nonVoter = "non-voter"
 )
 
+const mostVoters = 5
+
 // notifySocket returns where the agents of an idleCluster expect systemd.
 func (b *bench) notifySocket() string { return filepath.Join(b.dir, "notify") }
 
+// startServices starts what the agents of an idleCluster need: a name server, and a stand-in for systemd.
+func (b *bench) startServices(ctx context.Context) (names *nameServer, stop func(), err error) {
+	names, err = startNameServer(ctx, b.dir)
+	if err != nil {
+		return nil, nil, err
+	}
+	systemd, err := net.ListenUnixgram("unixgram", &net.UnixAddr{Name: b.notifySocket()})
+	if err != nil {
+		names.stop()
+		return nil, nil, err
+	}
+	go io.Copy(io.Discard, systemd) // until it is closed
+	return names, func() {
+		systemd.Close()
+		names.stop()
+	}, nil
+}
+
 // idleCluster is a cluster of awa-agent processes on servers, named by nameOf.
 type idleCluster struct {
+	dir    string
 	agents []*agentProcess
 	roles  []string // indexed like agents; set by awaitRoles
 }
 
 // start starts n agents on the servers of a cluster number. Call stop even if it fails.
-func (c *idleCluster) start(ctx context.Context, b *bench, v version, number, n int) error {
-	dir, err := os.MkdirTemp(b.dir, "cluster")
-	if err != nil {
-		return err
+func (c *idleCluster) start(ctx context.Context, b *bench, v version, number, n int) (err error) {
+	c.dir, err = os.MkdirTemp(b.dir, "cluster")
+	for len(c.agents) < n && err == nil {
+		err = c.add(ctx, b, v, number, nil)
 	}
+	return err
+}
+
+// add starts an agent on the next server. inner, if not nil, is a command that executes the agent there.
+func (c *idleCluster) add(ctx context.Context, b *bench, v version, number int, inner []string, args ...string) error {
+	i := len(c.agents)
 	join := "--first"
-	for i := range n {
-		s := server(number, i)
-		wrapper := append(s.wrapper(), "env", "NOTIFY_SOCKET="+b.notifySocket())
-		addr := awa.Addr(s.ip.String(), awa.DefaultPort)
-		a, err := v.startIn(ctx, wrapper, dir, nameOf(i), b.sharedKeys,
-			join, "--my-host", s.name, "--listen", addr, "--watch", b.watch.String())
-		if err != nil {
-			return err
-		}
-		c.agents = append(c.agents, a)
+	if i > 0 {
 		join = "--join=" + server(number, 0).name
 	}
-	return nil
+	s := server(number, i)
+	wrapper := slices.Concat(s.wrapper(), inner, []string{"env", "NOTIFY_SOCKET=" + b.notifySocket()})
+	addr := awa.Addr(s.ip.String(), awa.DefaultPort)
+	args = append([]string{join, "--my-host", s.name, "--listen", addr, "--watch", b.watch.String()}, args...)
+	a, err := v.startIn(ctx, wrapper, c.dir, nameOf(i), b.sharedKeys, args...)
+	if err == nil {
+		c.agents = append(c.agents, a)
+	}
+	return err
 }
 
 func (c *idleCluster) pids() (all []int) {
@@ -59,7 +87,6 @@ func (c *idleCluster) pids() (all []int) {
 
 // awaitRoles notes the agents' roles once all are online and the cluster has all its voters.
 func (c *idleCluster) awaitRoles(ctx context.Context) error {
-	const mostVoters = 5
 	client, err := c.agents[0].keys.client(api.ClientConfig{})
 	if err != nil {
 		return err

@@ -41,7 +41,9 @@ type config struct {
 	scratch string        // folder for data; "" for the system's
 
 	clusters []int         // sizes of the idle clusters
-	queries  time.Duration // how long the DNS queries of the largest are counted
+	queries  time.Duration // how long the DNS queries of queryingAgents are counted
+
+	crowd int // processes on a crowded server
 
 	starved int   // agents that share one core
 	racks   []int // sizes of the clusters that lose a rack
@@ -64,7 +66,7 @@ func parts() []part {
 		{"background", "the background sweeps of an awa-agent process with TLS, default timing", background},
 		{"page", "the pages of an awa-agent process: 1,000 nodes, a year of flapping", page},
 		{"mesh", "check_awa --mesh with 200 agents, beside a plain check", mesh},
-		{"availability", "the availability report of 200 agents for 90 days", availability},
+		{"availability", "both reports of 250 agents for 90 days", availability},
 		{"outages", "events --outages beside --availability, for 90 days", outages},
 		{"plugin", "whole processes of check_awa and check_http, with and without TLS", plugin},
 		{"agentless", "an awa-agent process and 1,000 nodes without an agent", agentless},
@@ -73,6 +75,7 @@ func parts() []part {
 		{"import-websites", "node import of 250 websites, with TLS and three voters", websiteImport},
 		{"votes", "private memory with a long past: two awa-agent processes with TLS join and get a vote", votes},
 		{"checks", "idle awa-agent processes with and without local checks", localChecks},
+		{"crowded", "idle agents on servers with many mounts, interfaces, routes or processes", crowded},
 	})
 }
 
@@ -127,7 +130,7 @@ func start() error {
 }
 
 func parseFlags() config {
-	cfg := config{agents: []int{10, 100, 1000}, lists: []int{1000, 10_000}, clusters: []int{3, 8, 30},
+	cfg := config{agents: []int{10, 100, 1000}, lists: []int{1000, 10_000}, clusters: []int{3, 8, 30, 64},
 		racks: []int{64, 100}}
 	only := flag.String("only", "", fmt.Sprintf("parts to measure, separated by commas: %s; %s stands for the first %d; "+
 		"all by default", strings.Join(names(parts()), ", "), scale, len(scaleParts())))
@@ -144,11 +147,12 @@ func parseFlags() config {
 		cfg.agents, err = parseNumbers(s)
 		return err
 	})
-	flag.Func("clusters", "sizes of the idle clusters (3,8,30)", func(s string) (err error) {
+	flag.Func("clusters", "sizes of the idle clusters (3,8,30,64)", func(s string) (err error) {
 		cfg.clusters, err = parseNumbers(s)
 		return err
 	})
-	flag.DurationVar(&cfg.queries, "queries", 5*time.Minute, "how long the largest one's DNS queries are counted")
+	flag.DurationVar(&cfg.queries, "queries", 5*time.Minute, "how long the DNS queries of 30 idle agents are counted")
+	flag.IntVar(&cfg.crowd, "crowd", 20_000, "processes that the part crowded adds to this machine for a while; 0 for none")
 	flag.IntVar(&cfg.starved, "starved", 40, "agents that share one core")
 	flag.Func("racks", "sizes of the clusters that lose a rack of ten (64,100)", func(s string) (err error) {
 		cfg.racks, err = parseNumbers(s)

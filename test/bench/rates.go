@@ -27,6 +27,13 @@ func medianRate(rates []idleRate) idleRate {
 		private: median(private)}
 }
 
+func totalCore(rates []idleRate) (sum float64) {
+	for _, r := range rates {
+		sum += r.core
+	}
+	return sum
+}
+
 // ratesOf watches processes for d.
 func ratesOf(ctx context.Context, pids []int, d time.Duration) (rates []idleRate, err error) {
 	before := make([]scheduled, len(pids))

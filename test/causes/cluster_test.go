@@ -55,6 +55,7 @@ type fault struct {
 	answer   func(*awa.Self) // changes its ping answer
 	callsAs  string          // the IP address from which it keeps calling web1
 	isMute   bool            // it is outbound-only, and doesn't report
+	isFrozen bool            // it has no agent, and its SSH no longer greets
 	noLeader bool
 	// seenAs changes what a sweep of web1 found, for a fault that sockets can't show. The events and the log lack it.
 	seenAs func(*awa.NodeStatus)
@@ -235,8 +236,8 @@ func (a *agent) known() diagnosis.Agent {
 		if code == awa.SetAside {
 			c.Since = self.SavedAt
 		}
-		if detail := self.Disks[code]; detail != "" {
-			c = diagnosis.DiskCondition(code, a.node.Name, detail)
+		if self.Disks[code] != "" {
+			c = diagnosis.DiskCondition(code, a.node.Name, self.Vitals)
 		}
 		known.Found = append(known.Found, c)
 	}
@@ -251,7 +252,7 @@ func (a *agent) Self() awa.Self {
 	instance := fmt.Sprint("i", a.instance)
 	a.mu.Unlock()
 	self := awa.Self{Name: a.node.Name, UID: a.node.UID, Instance: instance, Cluster: clusterID, State: listState,
-		History: awa.History{Epoch: 1, ID: "0123456789abcdef"}, Version: awa.Version, TCP: true, Time: now.Unix(),
+		History: awa.History{Epoch: 1, ID: "0123456789abcdef"}, Version: awa.Version, Time: now.Unix(),
 		TimeMS: now.UnixMilli(), Kinds: []awa.NodeKind{awa.KindHTTP}}
 	if change := a.fault().answer; change != nil {
 		change(&self)
@@ -360,6 +361,10 @@ func (a *agent) probers() probe.Table {
 	cfg := probe.Config{Connect: a.client.StartConnect, Echo: noEcho}
 	table := probe.NewTable(a.c.t.Context(), cfg)
 	table[awa.KindTCP] = func(ctx context.Context, c probe.Call, done func(probe.Result)) {
+		if a.c.agents[c.Node.ID-1].fault().isFrozen {
+			go done(probe.Result{Err: &awa.PingError{Stage: awa.StageReply, Err: awa.ErrNoGreeting}})
+			return
+		}
 		probe.NewTable(a.c.t.Context(), cfg)[awa.KindTCP](ctx, c, done)
 	}
 	table[awa.KindHTTP] = a.c.requestWebsite

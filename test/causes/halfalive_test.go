@@ -26,6 +26,11 @@ func halfAliveFailures() []failure {
 				self.Health = []awa.HealthCode{awa.FileSystemFailed}
 				self.Disks = map[awa.HealthCode]string{awa.FileSystemFailed: "/srv/db became read-only after an error"}
 			})},
+		{cause: diagnosis.Cause(awa.FileSystemError), story: "/srv/db of db1 has survived an error", doctor: agreesOnDB1,
+			begin: db1Says(func(self *awa.Self) {
+				self.Health = []awa.HealthCode{awa.FileSystemError}
+				self.Disks = map[awa.HealthCode]string{awa.FileSystemError: "/srv/db had a disk error"}
+			})},
 		{cause: diagnosis.LosesPackets, story: "the link of db1 loses packets", doctor: ownWords,
 			begin: losing(awa.Loss{Percent: 16, Link: &awa.LossyLink{SeenBy: 2, Of: 2}})},
 		{cause: diagnosis.BrokenPath, story: "db1 no longer reaches web2", doctor: ownWords, begin: func(o *observer) {

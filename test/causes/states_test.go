@@ -80,7 +80,7 @@ func (o *observer) compareStates(st awa.ClusterStatus, cause diagnosis.Cause, ma
 	ofCheck := state
 	ignored := []diagnosis.Cause{
 		diagnosis.BrokenPath, diagnosis.Cause(awa.FileSystemFull), diagnosis.CertDue, diagnosis.LookupFails,
-		diagnosis.RequestsFail,
+		diagnosis.RequestsFail, diagnosis.Cause(awa.FileSystemError),
 	}
 	if cause.IsPast() || slices.Contains(ignored, cause) {
 		ofCheck = report.OK

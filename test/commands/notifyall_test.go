@@ -26,7 +26,7 @@ import (
 // chatSecret is in the path of each URL of the chat.
 const chatSecret = "geheim"
 
-// chatURL returns the URL of a room. Only the proxy knows its host, because --all refuses a URL on loopback.
+// chatURL returns the URL of a room. Only the proxy knows its host, because the cluster keeps no URL on loopback.
 func chatURL(room string) string { return "generic+http://chat.test/" + chatSecret + "/" + room }
 
 // chatCluster is a cluster whose agents and commands reach a chat through a proxy.
@@ -159,7 +159,7 @@ func TestNotifyAll_reachesEveryAgent(t *testing.T) {
 	first, second, down := c.servers[0], c.servers[1], c.servers[2]
 	down.MustTerminate()
 	file := first.file()
-	first.want("notify add "+chatURL("ops")+" --all", "accepted", "next reach another agent: a3\\. exit 0$")
+	first.want("notify add "+chatURL("ops"), "accepted", "next reach another agent: a3\\. exit 0$")
 	c.wantMessages("ops", "", 2) // a test from each running server
 	rig.WantText(t, first.file(), rig.Exactly(file))
 	rig.WantText(t, second.saved(), chatSecret) // at once, so that it outlives the first server
@@ -197,7 +197,7 @@ func TestNotifyAll_filters(t *testing.T) {
 	wantFilter := func(id, filter string) {
 		t.Helper()
 		for _, s := range c.servers {
-			s.want("notify list", id+` generic\S+ `+regexp.QuoteMeta(filter)+" ?ok all servers")
+			s.want("notify list", id+` generic\S+ `+regexp.QuoteMeta(filter)+" ?(ok|covers no node) all servers")
 		}
 	}
 
@@ -218,8 +218,8 @@ func TestNotifyAll_filters(t *testing.T) {
 	rig.WantText(t, second.saved(), "!repeat", "!resolved")
 	c.wantMessages("ops", "[Tt]est", 2) // only a new channel is tested, by two servers
 
-	second.want("notify add "+url+" --severity critical", "repeat the command with --all", "exit 2$")
-	second.want("notify add "+id, "repeat the command with --all", "exit 2$")
+	second.want("notify add --local "+url+" --severity critical", "repeat the command with --all", "exit 2$")
+	second.want("notify add --local "+id, "repeat the command with --all", "exit 2$")
 	first.want("notify remove --all "+id, "No channel is left, so no alarm is sent", "exit 0$")
 
 	pager := chatURL("pager")
@@ -277,6 +277,8 @@ func TestNotifyAll_refused(t *testing.T) {
 
 	s.MustTerminate()
 	wantRefusal(chatURL("new"), "isn't running.* exit 1$")
+	s.want("notify add "+chatURL("new"), "isn't running.*--local exit 1$")
+	s.want("notify remove "+chatURL("extra"), "isn't running.*--local exit 1$")
 }
 
 func TestNotifyAll_needsKey(t *testing.T) {
@@ -287,6 +289,47 @@ func TestNotifyAll_needsKey(t *testing.T) {
 	file := s.file()
 	s.want("notify add "+chatURL("ops")+" --all", "needs a cluster key.* exit 2$")
 	rig.WantText(t, s.file()+s.saved()+c.got.String(), rig.Exactly(file))
+	s.want("notify add "+chatURL("ops"), "Added .* to .*cluster_info.json.* exit 0$")
+}
+
+func TestNotifyAdd_staysInTheFile(t *testing.T) {
+	testaid.Slow(t)
+	t.Parallel()
+	c := newChatCluster(t, program.NewKey(t), 1)
+	s := c.servers[0]
+	loopback := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
+	t.Cleanup(loopback.Close)
+	for _, args := range []string{
+		"--local " + chatURL("own"),
+		"--config cluster_info.json " + chatURL("own"),
+		"generic+" + loopback.URL + "/" + chatSecret,
+	} {
+		s.want("notify add "+args, "Added .* to .*cluster_info.json.* exit 0$")
+		rig.WantText(t, s.file(), chatSecret)
+		rig.WantText(t, s.saved(), "!"+chatSecret)
+		s.want("notify remove "+args, "Removed .* from .*cluster_info.json.* exit 0$")
+		rig.WantText(t, s.file(), "!"+chatSecret)
+	}
+	s.want("notify add --all --local "+chatURL("own"), "can't be used together.* exit 2$")
+}
+
+func TestNotifyRemove_takesClusterAndOwnFile(t *testing.T) {
+	testaid.Slow(t)
+	t.Parallel()
+	c := newChatCluster(t, program.NewKey(t), 2)
+	first, second := c.servers[0], c.servers[1]
+	second.want("notify remove "+first.share(chatURL("former")), "Removed .* from the cluster's channels.* exit 0$")
+	rig.WantText(t, first.saved(), "!"+chatSecret)
+
+	url := chatURL("ops")
+	first.share(url)
+	first.writeFile(url)
+	first.want("notify remove --local "+url, "Removed .*cluster_info.json.*The cluster keeps this channel.* exit 0$")
+	rig.WantText(t, second.saved(), chatSecret)
+
+	first.writeFile(url)
+	first.want("notify remove "+url, "from the cluster's channels.*Removed .*cluster_info.json.* exit 0$", "!still have")
+	rig.WantText(t, first.file()+first.saved()+second.saved(), "!"+chatSecret)
 }
 
 func TestNotifyAll_remove(t *testing.T) {
@@ -302,7 +345,7 @@ func TestNotifyAll_remove(t *testing.T) {
 	down.MustTerminate()
 	rig.WantText(t, down.saved(), chatSecret)
 
-	first.want("notify remove "+id, "repeat the command with --all", "exit 2$")
+	first.want("notify remove --local "+id, "repeat the command with --all", "exit 2$")
 	first.want("notify remove "+id+" --all", "Removed", "drop it when they next reach another agent: a3\\.",
 		"files still have this channel: a2 .*awa-agent notify remove "+id+" exit 0$")
 	first.want("notify remove --all "+url, "Nothing was removed", "files still have this channel: a2 ", "exit 0$")
@@ -357,7 +400,7 @@ func TestNotifyAdd_flagsReplaceTheEntry(t *testing.T) {
 	t.Parallel()
 	c := newChatCluster(t, "", 0)
 	a := startHere(t, c.proxy...)
-	add := func(args string) string { return a.run("notify add "+args, c.proxy...) }
+	add := func(args string) string { return a.run("notify add --local "+args, c.proxy...) }
 	url := chatURL("ops")
 	rig.WantText(t, add(url+" --label env=prod --after 2m"), "Added.*Reloaded.* exit 0$")
 	rig.WantText(t, add(url), "already in.* exit 0$")

@@ -155,7 +155,7 @@ func TestStart_inUse(t *testing.T) {
 	if code := b.Wait(30 * time.Second); code != 1 {
 		t.Errorf("exit code %d", code)
 	}
-	b.AwaitLog(": to move it, start it with an empty data directory\n")
+	b.AwaitLog(": to move it, see \"Reset an agent\" in ")
 	a.AwaitLog("got a request from an agent of another cluster")
 	a.WantOutput("check_awa", say.Offline("more")+`.*\(1 of 2 online\)`)
 }

@@ -26,7 +26,7 @@ var checkCommands = map[string]struct {
 	"plain":  {command: `echo -w 10% a#b`, text: "-w 10% a#b"},
 	"quotes": {command: `printf [%s] 'a; $b' "c d" e\ f ''`, text: "[a; $b][c d][e f][]"},
 	"shell":  {command: `sh -c 'echo $((1 + 2)) | cat'`, text: "3"},
-	"url":    {command: `echo http://localhost/?a=[1] ^a$`, text: "http://localhost/?a=[1] ^a$"},
+	"url":    {command: `echo localhost?a=[1] ^a$`, text: "localhost?a=[1] ^a$"},
 	"args":   {command: map[string]any{"args": []string{"echo", "$a", "/*", "#"}}, text: "$a /* #"},
 
 	"inner-shell":     {`sh -c "test $(echo 3) -lt 100 && echo short"`, "short", "ed740e50"},
@@ -34,7 +34,7 @@ var checkCommands = map[string]struct {
 	"password":        {`echo -p "s3cr$t"`, "-p s3cr$t", "ed740e50"},
 	"instance":        {`echo MSSQL$EXPRESS ${a} $'b'`, "MSSQL$EXPRESS ${a} $b", "ed740e50"},
 	"substitution":    {"printf [%s] $(a; 'b') `c d`", "[$(a; 'b')][`c d`]", "ed740e50"},
-	"dollar-in-url":   {`echo http://localhost/?$top=1 "$HOME"`, "http://localhost/?$top=1 $HOME", "ed740e50"},
+	"dollar-in-url":   {`echo localhost?$top=1 "$HOME"`, "localhost?$top=1 $HOME", "ed740e50"},
 	"lines":           {"echo a\n  b", "a b", "ed740e50"},
 
 	"comment":   {`echo a # b`, "a", "bbdfedb"},

@@ -60,7 +60,7 @@ func TestData_one_agent(t *testing.T) {
 	})
 }
 
-// TestData_stopAll upgrades a healthy cluster as docs/reference/upgrades.md says for any build: stop all, install,
+// TestData_stopAll upgrades a healthy cluster as CHANGELOG.md says for earlier builds: stop all, install,
 // start all.
 func TestData_stopAll(t *testing.T) {
 	t.Parallel()

@@ -13,7 +13,7 @@ func TestChannel_With(t *testing.T) {
 	daily, err := c.With(Filter{After: "1d", Repeat: "1d"})
 	testaid.NoError(t, err)
 	if !strings.HasSuffix(string(daily.entry), `"after":"24h","repeat":"24h"}`) {
-		t.Errorf("the entry is %s, but the last release reads no days", daily.entry)
+		t.Errorf("the entry is %s, want hours, as in stored entries", daily.entry)
 	}
 	for want, f := range map[string]Filter{
 		"from 1m to 744h":     {Repeat: "1s"},

@@ -82,11 +82,9 @@ func agentHere(ctx context.Context, e *exam) []Finding {
 	case l.err == nil && e.Ask == nil:
 		return Fine("A program listens on port " + port)
 	case l.err == nil && l.self.Version != awa.Version:
-		return e.then("restart", Fault("The agent still runs version "+l.self.Version+", and "+awa.Version+" is installed",
-			restartIt))
+		return e.needsRestart(Fault, "The agent still runs version "+l.self.Version+", and "+awa.Version+" is installed")
 	case l.err == nil && buildOf(l.self) != awa.BuildVersion():
-		return e.then("restart", Warning("The agent runs build "+buildOf(l.self)+", and this program is "+awa.BuildVersion(),
-			restartIt))
+		return e.needsRestart(Warning, "The agent runs build "+buildOf(l.self)+", and this program is "+awa.BuildVersion())
 	case l.err == nil:
 		return Fine("The agent " + l.self.Name + " answers on port " + port)
 	case l.err != nil && e.Denied:
@@ -111,9 +109,9 @@ func agentHere(ctx context.Context, e *exam) []Finding {
 			"Stop "+program+" if "+e.Name+" doesn't need it, or choose another port with my_port. This shows what started it",
 			fmt.Sprintf("systemctl status %d", pid))
 	case awa.IsTimeout(l.err):
-		return e.then("restart", Fault("The agent has port "+port+" and does not answer", restartIt))
+		return e.needsRestart(Fault, "The agent has port "+port+" and does not answer")
 	case program != "":
-		return e.then("restart", Fault("The agent gives an unexpected answer: "+l.err.Error(), restartIt))
+		return e.needsRestart(Fault, "The agent gives an unexpected answer: "+l.err.Error())
 	}
 	return Fault("Another program uses port "+port+", so the agent can't use it",
 		"Stop that program. As root, find it with", "ss -ltnp 'sport = :"+port+"'")
@@ -228,7 +226,26 @@ func (e *exam) damagedList() []Finding {
 	if len(e.Join) == 0 {
 		commands = append(commands, e.Open())
 	}
-	return Fault(text, "Move the data directory away. "+next, e.start(commands...)...)
+	return Fault(text, "Check the disk, then move "+e.DataDir+" on "+e.Name+" aside. "+next, e.start(commands...)...)
+}
+
+// reset is the fault of a running agent whose node list is damaged. It has the commands only if the agent is a service
+// with a directory of its own, and the cluster can take it back.
+func (e *exam) reset(text string) []Finding {
+	others := e.witnesses()
+	leader := e.status().Leader
+	switch {
+	case e.Denied: // the data directory is a guess
+		return Fault(text, "Check the disk. Root can see the commands that reset the agent", "sudo awa-agent doctor")
+	case others == nil, leader == "", leader == e.status().Agent:
+		return Fault(text, "Check the disk. No other agent can take this one back yet, so first read "+awa.LostServersPage)
+	case !e.unit().ours, store.IsSharedDir(e.DataDir, e.User.UID):
+		return Fault(text, "Check the disk, then "+awa.SeeReset)
+	}
+	remedy := "Check the disk, then move " + e.DataDir + " on " + e.Name + " aside, and get the node list from " +
+		others[0].Name
+	return Fault(text, remedy, "systemctl stop awa-agent", system.MoveDataAside(e.DataDir, ".damaged"),
+		"awa-agent join "+words.ShellWord(others[0].Addr()))
 }
 
 // start adds the command that starts the agent.

@@ -34,7 +34,7 @@ func clocks(ctx context.Context, e *exam) []Finding {
 		text = fmt.Sprintf("%s: it differs from %d of %d other agents. %s", f.Headline(), len(differing), compared,
 			skews(differing))
 	}
-	remedy := remedyOf(f.Advice())
+	remedy := f.Advice().WithoutPeriod()
 	commands := commandsOf(f)
 	if e.lacksNTP(ctx) {
 		remedy += ". " + f.Observer + " first needs an NTP service"

@@ -143,9 +143,9 @@ func nodeList(_ context.Context, e *exam) []Finding {
 		isProblem := diagnosis.SeverityOf(c, status, time.Now()) != awa.SeverityOK
 		if isOwn && isProblem && !e.isReportedElsewhere(c.Code) && !e.awaitsSweep(c.Code) {
 			found = append(found, e.passOn(c)...)
-		} else if isOwn && c.Code == awa.OtherName {
-			renamed := e.passOn(c)[0]
-			found = append(found, Warning(renamed.Text, renamed.Remedy, renamed.Commands...)...)
+		} else if isOwn && (c.Code == awa.OtherName || c.Code == awa.SetAside) { // their advice is to run doctor
+			f := e.passOn(c)[0]
+			found = append(found, Warning(f.Text, f.Remedy, f.Commands...)...)
 		}
 	}
 	if found != nil {
@@ -177,12 +177,15 @@ func (e *exam) passOn(c awa.Condition) []Finding {
 	f := all[len(all)-1] // health codes come last
 	text := fmt.Sprintf("%s (%s): %s", f.Headline(), c.Code, f.Why())
 	if c.Code == awa.NotReloaded && e.OutboundOnly && !e.ownNode().IsOutboundOnly() { // the file has no mistake
-		return Fault(text, remedyOf(words.Advice{Do: c.Do}))
+		return Fault(text, c.Advice().WithoutPeriod())
 	}
 	if c.Code == awa.NotReloaded { // its advice is to run doctor
 		return e.refusedReload(text)
 	}
-	remedy := cmp.Or(remedyOf(f.Advice()), "Show the details")
+	if c.Code == awa.DataDamaged { // likewise
+		return e.reset(text)
+	}
+	remedy := cmp.Or(f.Advice().WithoutPeriod(), "Show the details")
 	commands := commandsOf(f)
 	if f.Note != "" {
 		remedy += ". " + f.Note

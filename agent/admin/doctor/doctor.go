@@ -88,7 +88,7 @@ type Server struct {
 	ConfigFile string                     // "" for none
 	Settings   map[string]json.RawMessage // its contents
 	Broken     bool                       // the agent rejects the file
-	Denied     bool                       // this user can't read the file, so Addr is a guess
+	Denied     bool                       // this user can't read the file, so Addr may be a guess
 	Mistakes   []Finding                  // the findings of a file with mistakes, for Look to report
 
 	// Here is set for the agent of the working directory, which has no service and whose user may not have root.
@@ -158,7 +158,7 @@ func fileInspections() []inspection {
 // allInspections returns all inspections, ordered so that causes come before their effects.
 func allInspections() []inspection {
 	return []inspection{
-		{"reload", mistakes},
+		{"configuration", deniedConfig}, {"reload", mistakes},
 		{"configuration", configFile}, {"key file", keyFile}, {"disk", disk}, {"agent", agentHere}, {"service", service},
 		{"settings", pendingSettings}, {"own address", ownAddress}, {"node list", nodeList}, {"other agents", others},
 		{"address", fromOutside},

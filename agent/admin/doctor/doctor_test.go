@@ -31,6 +31,7 @@ type world struct {
 	seen   awa.NodeStatus           // how the other agents see this server
 	online map[string]bool          // nodes that are online in every agent's status
 	health []awa.Condition
+	leader string            // web1 if it is ""
 	builds map[string]string // by node name
 
 	reachedBy string                    // an agent that sees this server online, whatever seen says
@@ -85,7 +86,7 @@ func (w *world) Nodes(_ context.Context, addr string) (awa.NodeSet, error) {
 
 // ClusterStatus implements Asker.
 func (w *world) ClusterStatus(_ context.Context, addr string, _ bool, nodes ...string) (awa.ClusterStatus, error) {
-	s := awa.ClusterStatus{Agent: w.nodeAt(addr).Name, Leader: "web1", Health: w.health}
+	s := awa.ClusterStatus{Agent: w.nodeAt(addr).Name, Leader: cmp.Or(w.leader, "web1"), Health: w.health}
 	for _, n := range w.nodes {
 		status := awa.NodeStatus{Node: n, Verdict: awa.Offline}
 		if seen, ok := w.agent[n.Name]; ok && s.Agent == "web1" {

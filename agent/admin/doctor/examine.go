@@ -1,6 +1,7 @@
 package doctor
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io/fs"
@@ -84,10 +85,14 @@ func Examine(ctx context.Context, opts Options) Report {
 	}(s)
 	switch {
 	case opts.ConfigFile == "":
+		if s.Denied {
+			s.Addr = cmp.Or(publishedAddr(s.ConfigFile), s.Addr)
+			report.Findings = nil // see deniedConfig
+		}
 		disconnect, err := s.Connect()
 		defer disconnect()
 		report.KeyDenied = errors.Is(err, fs.ErrPermission)
-		if (s.Broken || len(loaded.Mistakes) > 0) && !s.Denied {
+		if s.Broken || len(loaded.Mistakes) > 0 {
 			s.Mistakes = report.Findings
 			report.Findings = nil
 		}

@@ -124,14 +124,21 @@ func configFile(ctx context.Context, e *exam) []Finding {
 	}
 	text := e.User.Name + ", the agent's user, can't read the configuration " + e.ConfigFile
 	file := words.ShellWord(e.ConfigFile)
-	content, _ := os.ReadFile(e.ConfigFile) // a comment or a misspelled key can have a URL too
-	hasURLs := e.Settings["notify"] != nil || e.Settings["notify_url"] != nil || e.Settings["heartbeat_url"] != nil ||
-		strings.Contains(string(content), "://")
-	if hasURLs || e.Settings["checks"] != nil || e.lacksSettings() { // they can have passwords
-		return e.then("restart", Fault(text, "Let only its group read it", fmt.Sprintf("chgrp %d %s", e.User.GID, file),
-			"chmod 640 "+file))
+	return e.then("restart", Fault(text, "Let only its group read it", fmt.Sprintf("chgrp %d %s", e.User.GID, file),
+		"chmod 640 "+file))
+}
+
+// deniedConfig reports a configuration that this user can't read. That is the default, so it is a fault only if the
+// agent doesn't answer either.
+func deniedConfig(_ context.Context, e *exam) []Finding {
+	if !e.Denied {
+		return nil
 	}
-	return e.then("restart", Fault(text, "Let all users read it", "chmod 644 "+file))
+	found := unreadableConfig(e.ConfigFile, fs.ErrPermission)
+	if e.local().runs() {
+		return Warning(found[0].Text+", so it was not checked", found[0].Remedy, found[0].Commands...)
+	}
+	return found
 }
 
 // noKey returns the findings for an agent without a key file.

@@ -20,7 +20,7 @@ func derivedCodes(_ context.Context, e *exam) (found []Finding) {
 	})
 	for _, f := range diagnosis.Group(own, nil) {
 		text := fmt.Sprintf("%s (%s): %s", f.Headline(), f.Code, f.Why())
-		remedy := remedyOf(f.Advice())
+		remedy := f.Advice().WithoutPeriod()
 		switch f.Cause {
 		case diagnosis.Crashed:
 			found = append(found, Warning(text, remedy, commandsOf(f)...)...)

@@ -30,7 +30,7 @@ func ownAddress(_ context.Context, e *exam) []Finding {
 	case lost.IsFollowed && others == nil:
 		return Fault(text, "To move its node there, "+joinAgain)
 	case lost.IsFollowed:
-		return Fault(text, "If its node doesn't move there within a minute, join again",
+		return Fault(text, "If its node doesn't move there by itself, join again",
 			"awa-agent join "+words.ShellWord(others[0].Addr()))
 	case others == nil:
 		remedy := "If all servers have new addresses, you must later " + joinAgain + ". First register this one"

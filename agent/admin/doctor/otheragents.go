@@ -112,7 +112,7 @@ func (e *exam) shortage() []Finding {
 // explain returns a diagnosis as a fault, with commands that carry out its advice from this server.
 func (e *exam) explain(f diagnosis.Finding) []Finding {
 	text := f.Line()
-	remedy := remedyOf(f.Advice())
+	remedy := f.Advice().WithoutPeriod()
 	first := f.Nodes[0]
 	if f.CutOff != "" {
 		commands := []string{"ip -brief address", "ip route"}
@@ -137,9 +137,10 @@ func (e *exam) explain(f diagnosis.Finding) []Finding {
 	case diagnosis.NoNetwork:
 		return Fault(text, remedy, "ip route")
 	case diagnosis.NotAgent:
-		return Fault(text, remedy+". This shows the program", on(f.Nodes, "ss -ltnp"))
+		return Fault(text, remedy+". This shows the program on each port", on(f.Nodes, "ss -ltnp"))
 	case diagnosis.LostData:
-		return Fault(text, remedy+". This shows what it waits for", on(f.Nodes, "journalctl -u awa-agent -n 20"))
+		return Fault(text, remedy+". Its log shows what it waits for",
+			append(commandsOf(f), on(f.Nodes, "journalctl -u awa-agent -n 20"))...)
 	case diagnosis.OtherCluster:
 		return Fault(text, remedy+". First compare the node lists", "awa-agent node list",
 			"awa-agent node list --agent "+words.ShellWord(first.Addr()))
@@ -153,7 +154,7 @@ const maxCommands = 5
 // explainLookup returns the fault of names that can't be looked up, with the error of the first.
 func (e *exam) explainLookup(f diagnosis.Finding) []Finding {
 	text := f.Line()
-	remedy := remedyOf(f.Advice())
+	remedy := f.Advice().WithoutPeriod()
 	if i := slices.IndexFunc(e.answers(), func(a answer) bool { return a.node.Name == f.Name() }); i >= 0 {
 		text += " (" + e.evidenceOf(e.answers()[i]).Error + ")"
 	}
@@ -212,7 +213,7 @@ func (e *exam) explainPlace(f diagnosis.Finding) []Finding {
 			"Correct the name in DNS or /etc/hosts"+stopgap, setHost)
 	}
 	text := f.Line()
-	remedy := remedyOf(f.Advice()) + stopgap
+	remedy := f.Advice().WithoutPeriod() + stopgap
 	f.Nodes = []awa.Node{{Name: node.Name, Host: place}} // where ssh finds the server
 	return Fault(text, remedy, append(commandsOf(f), setHost)...)
 }
@@ -220,7 +221,7 @@ func (e *exam) explainPlace(f diagnosis.Finding) []Finding {
 // explainKey returns the fault of agents whose key differs from this server's.
 func (e *exam) explainKey(f diagnosis.Finding) []Finding {
 	text := f.Line()
-	remedy := remedyOf(f.Advice())
+	remedy := f.Advice().WithoutPeriod()
 	switch {
 	case e.local().otherKey() || isFault(e.keyFault()): // changedKey or keyFile reports this
 		return nil

@@ -23,7 +23,7 @@ func pendingSettings(ctx context.Context, e *exam) []Finding {
 	}
 	var found []Finding
 	if len(pending.Restart) > 0 {
-		found = e.then("restart", Warning(e.waitFor("a restart", pending.Restart), restartIt))
+		found = e.needsRestart(Warning, e.waitFor("a restart", pending.Restart))
 	}
 	unreported := slices.DeleteFunc(pending.Reload, func(key string) bool { return e.hasOwnFault(ctx, key) })
 	if len(unreported) > 0 {

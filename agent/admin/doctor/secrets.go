@@ -71,6 +71,15 @@ func loopbackAgent(value json.RawMessage) string {
 	return awa.Addr(host, port)
 }
 
+// publishedAddr returns the host:port that users who can't read a configuration are given for its agent, or "".
+func publishedAddr(config string) string {
+	host, port, err := awa.ParseAddr(conf.PublishedAddr(config), awa.DefaultPort)
+	if err != nil {
+		return ""
+	}
+	return awa.Addr(host, port)
+}
+
 func allCanRead(path string) bool {
 	info, err := os.Stat(path)
 	return err == nil && info.Mode().Perm()&0o004 != 0

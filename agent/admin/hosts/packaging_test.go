@@ -113,11 +113,11 @@ func TestWrite_headerNamesTheFilesItNeeds(t *testing.T) {
 }
 
 func TestScript_helpListsTheDocumentedOptions(t *testing.T) {
-	page := shipped(t, "../docs/reference/generated-hosts.md")
+	page := shipped(t, "../docs/reference/hosts.md")
 	table := regexp.MustCompile(`(?s)\| Option \| Effect \|.*?\n\n`).FindString(page)
 	options := regexp.MustCompile(`--[a-z][a-z-]+`).FindAllString(table, -1)
 	if len(options) == 0 {
-		t.Fatal("docs/reference/generated-hosts.md has no table of options")
+		t.Fatal("docs/reference/hosts.md has no table of options")
 	}
 	for _, args := range []string{"--help", "-h"} {
 		help, err := exec.CommandContext(t.Context(), "../../../packaging/hosts/awa-hosts", args).Output()

@@ -157,7 +157,7 @@ func (s *Server) movePort(port string) error {
 	if err != nil {
 		return fmt.Errorf("%s: %w", s.ConfigFile, err)
 	}
-	if err := s.replaceConfig(text); err != nil {
+	if err := s.writeConfig(text); err != nil {
 		return err
 	}
 	return s.Printf(s.Out, "Another program has port %d, so the agent now uses %s.\n", s.port, port)

@@ -2,7 +2,6 @@ package command
 
 import (
 	"os"
-	"path/filepath"
 	"strconv"
 	"strings"
 	"syscall"
@@ -25,9 +24,8 @@ func groupRuns(group int) bool {
 	if syscall.Kill(-group, 0) == syscall.ESRCH {
 		return false
 	}
-	all, _ := filepath.Glob("/proc/[0-9]*/stat")
-	for _, path := range all {
-		b, _ := os.ReadFile(path) // fails if the process has ended
+	for _, pid := range allProcesses() {
+		b, _ := os.ReadFile("/proc/" + strconv.Itoa(pid) + "/stat") // fails if the process has ended
 		stat := string(b)
 		// The program's name is in parentheses, and is followed by the state, the parent and the group.
 		fields := strings.Fields(stat[strings.LastIndexByte(stat, ')')+1:])

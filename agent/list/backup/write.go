@@ -26,7 +26,7 @@ type fileHead struct {
 	Cluster string      `json:"cluster"`
 	History awa.History `json:"history"`
 	State   uint64      `json:"state"`
-	// Digest is the list's digest. The backups of d12ac39 have none.
+	// Digest is the list's digest. A backup of data in format 1 has none.
 	Digest string `json:"digest,omitempty"`
 	// Why and After are set only by SetAside: the reason, and the list position that the changes follow.
 	Why   string        `json:"why,omitempty"`

@@ -153,7 +153,7 @@ func continueLog(list List, b base) error {
 	if err != nil {
 		return err
 	}
-	lastStale := uint64(1) // clusters founded by d12ac39 have an entry 1; without it, new voters get a snapshot
+	lastStale := uint64(1) // clusters founded in format 1 have an entry 1; without it, new voters get a snapshot
 	if !hasBaseEntry {
 		lastStale = b.At.Index // a crash after a snapshot left the log that it replaced
 	}

@@ -115,7 +115,7 @@ func TestUpgrade(t *testing.T) {
 		voters uint64 // index of the voter set
 	}{
 		"a voter":                     {good, none, 5, 7},
-		"a voter of d12ac39":          {first, none, 5, 7},
+		"a voter of format 1":         {first, none, 5, 7},
 		"voters that it had heard of": {first, storeVoters(7, "x"), 5, 7},
 		"voters beyond its log":       {first, storeVoters(99, "x"), 5, 7},
 		"nothing was applied yet":     {good, func(d oldDataDir) error { return d.SetPlace(0, 0, awa.VoterSet{}) }, 5, 7},

@@ -20,7 +20,7 @@ import (
 // A write that hangs can block Raft's main loop and the caller of Maintain, so neither can be relied on to
 // give up the leadership. Instead the agent's Raft streams fail (see streamLayer), and the other voters
 // elect a leader as if it had stopped. They also fail if Config.DiskFault says that no write can succeed,
-// because a handover would have to store the new term, and an I/O error would stop the agent.
+// because a handover would have to store the new term.
 
 // Disk tracks whether the data directory is writable. Its methods are safe for concurrent use.
 type Disk struct {
@@ -51,12 +51,12 @@ func newDisk(room func() error, writing func() time.Duration, log *slog.Logger) 
 // Close makes Retry stop waiting. Call it when the agent stops.
 func (d *Disk) Close() { d.once.Do(func() { close(d.stop) }) }
 
-// diskCode returns the health code for a write error, or "" if retrying won't help.
+// diskCode returns the health code for an error of the disk, or "" if retrying won't help.
 func diskCode(err error) awa.HealthCode {
 	switch {
 	case errors.Is(err, syscall.ENOSPC), errors.Is(err, syscall.EDQUOT):
 		return awa.DiskFull
-	case errors.Is(err, syscall.EROFS):
+	case errors.Is(err, syscall.EROFS), errors.Is(err, syscall.EIO):
 		return awa.DiskReadOnly
 	}
 	return ""
@@ -164,7 +164,7 @@ func (d *Disk) probe() (recovered bool) {
 // ErrEnding is returned by Retry if the agent stops while the disk is unwritable.
 var ErrEnding = errors.New("can't write to the disk while stopping")
 
-// Retry calls write until it succeeds or fails for a reason other than a full or read-only disk, so
+// Retry calls write until it succeeds or fails for a reason other than a full, read-only or failed disk, so
 // that no committed entry or vote is lost.
 func (d *Disk) Retry(write func() error) error {
 	for {

@@ -20,12 +20,12 @@ import (
 	"are-we-alive/test/support/testlist"
 )
 
-// Disk distinguishes a full or read-only disk from other failures, and notices when writes succeed again.
+// Disk distinguishes a full, read-only or failed disk from other failures, and notices when writes succeed again.
 func TestDisk(t *testing.T) {
 	var log testaid.Log
 	room := error(syscall.ENOSPC)
 	d := newDisk(func() error { return room }, func() time.Duration { return 0 }, slog.New(slog.NewTextHandler(&log, nil)))
-	if d.Failed(nil) || d.Failed(syscall.EIO) || d.Condition().Code != "" || d.probe() {
+	if d.Failed(nil) || d.Failed(syscall.EBADF) || d.Condition().Code != "" || d.probe() {
 		t.Errorf("an error that room does not mend became %+v", d.Condition())
 	}
 	for _, test := range []struct {
@@ -36,6 +36,7 @@ func TestDisk(t *testing.T) {
 		{syscall.ENOSPC, awa.DiskFull, "the disk is full, so the agent misses changes"},
 		{fmt.Errorf("write: %w", syscall.EDQUOT), awa.DiskFull, "disk quota exceeded"},
 		{syscall.EROFS, awa.DiskReadOnly, "is not writable"},
+		{syscall.EIO, awa.DiskReadOnly, "input/output error"},
 	} {
 		if may := d.Failed(test.err); !may {
 			t.Errorf("%v does not pass", test.err)

@@ -16,7 +16,7 @@ import (
 	"are-we-alive/pkg/files"
 )
 
-// Upgrade converts what d12ac39 and ce9a265 stored of Raft: snapshots in dataDir/raft, which it then removes, and keys of
+// Upgrade converts what the formats 1 and 2 have of Raft: snapshots in dataDir/raft, which it then removes, and keys of
 // their own in the stable store. It does nothing if there is no such directory. Call it before all other functions; it is
 // safe to repeat after a crash. Their awa.db has no base.
 func Upgrade(list List, dataDir string) error {
@@ -77,7 +77,7 @@ func Upgrade(list List, dataDir string) error {
 }
 
 // provenVoters returns the stored voters if the base or the log has them, and otherwise the newest ones
-// there. d12ac39 also stored voters that it had only heard of.
+// there. Format 1 also has voters that the agent had only heard of.
 func provenVoters(list List, b base) (awa.VoterSet, error) {
 	stored := list.Meta().Voters
 	servers, index := b.Servers, b.ServersIndex
@@ -120,7 +120,7 @@ func releasedBase(list List, dir string) (b base, state uint64, err error) {
 	var head snapshotHead
 	decodeErr := json.NewDecoder(from).Decode(&head)
 	digest, reached, err := list.DigestAt(head.State)
-	sameDigest := digest == head.Digest || head.Digest == (awa.Digest{}) // d12ac39 stored no digest
+	sameDigest := digest == head.Digest || head.Digest == (awa.Digest{}) // format 1 has no digest
 	matchesList := reached && head.History == list.Meta().History && sameDigest
 	logHasGap := first > meta.Index+1
 	if decodeErr != nil || !matchesList || logHasGap {

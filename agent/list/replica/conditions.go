@@ -6,7 +6,6 @@ import (
 	"net"
 
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/diagnosis"
 	"are-we-alive/pkg/words"
 )
 
@@ -56,7 +55,7 @@ func listedElsewhereCondition(entry, want awa.Node) awa.Condition {
 
 // awaitsMoveCondition is the condition of an agent that may not register its new address yet.
 func (r *Replica) awaitsMoveCondition(entry awa.Node) awa.Condition {
-	if r.Leaderless() > diagnosis.MaxElectionTime {
+	if r.Leaderless() > awa.MaxElectionTime {
 		return r.cantMoveCondition(entry)
 	}
 	return awa.NewCondition(awa.NotReached, entry.Name, otherAddressText(entry, r.cfg.Node()),
@@ -94,8 +93,8 @@ func duplicateNameCondition(n awa.Node, other string) awa.Condition {
 // address other.
 func duplicateUIDCondition(n awa.Node, other string) awa.Condition {
 	return awa.NewCondition(awa.Duplicate, n.Name, twoClaimsText(n, other)+", and one runs on a copied data directory",
-		"stop the agent at "+other+", empty its data directory, delete first and my_host from its configuration, and "+
-			"run awa-agent join there. If that server replaces "+n.Name+", start it with --take-over instead")
+		"stop the agent at "+other+". If that server replaces "+n.Name+", start it with --take-over. Otherwise, delete "+
+			"first and my_host from its configuration, and "+awa.SeeReset)
 }
 
 // ownCopyCondition is the condition of this agent if it shares its uid with another agent.
@@ -142,13 +141,13 @@ func (r *Replica) otherListCondition(l peerList) awa.Condition {
 	name := cmp.Or(l.addr, "the agent "+l.uid)
 	switch code := r.compareLists(l); code {
 	case awa.OtherHistory:
-		detail := fmt.Sprintf("%s uses a different copy of the node list (%s instead of %s)", name, l.history,
+		detail := fmt.Sprintf("%s has a different node list (%s instead of %s)", name, l.history,
 			r.list.Meta().History)
 		return awa.NewCondition(code, "", detail, r.historyAdvice(l.history))
 	case awa.OtherCluster:
 		return awa.NewCondition(code, "", name+" belongs to another cluster",
-			"compare {step} with the list of "+name+". Stop the wrong agent, move its data directory "+
-				"away and start it with join, or remove the address from its list", awa.ListNodes)
+			"compare {step} with the list of "+name+". If that server belongs to its own cluster, remove our "+
+				"address from its list. Otherwise, "+awa.SeeReset, awa.ListNodes)
 	case awa.Diverged:
 		return code.ConditionWith("", code.Condition(name).Detail)
 	}
@@ -168,13 +167,13 @@ func (r *Replica) historyAdvice(theirs awa.History) string {
 		return "wait: the recovery was not needed, so it switches back automatically"
 	case theirs.Epoch < ours.Epoch && ours.IsSelfMade():
 		return "if this lasts, it waits for its other voters: start them. If they are lost for good, " +
-			"move its data directory away and start it with join"
+			awa.SeeReset
 	case theirs.Epoch > ours.Epoch:
 		return "wait: the cluster switches to it automatically"
 	case theirs.Epoch < ours.Epoch:
 		return "wait: it switches automatically"
 	}
-	return "choose a list: stop the agents with the other list, empty their data directories and let them join"
+	return "choose one of the lists. For each agent that has the other, " + awa.SeeReset
 }
 
 // outdatedLeaderCondition is the condition of this leader while another agent has a newer list. err is why the leader
@@ -218,8 +217,7 @@ func switchFailedCondition(why awa.Condition, err error) awa.Condition {
 func (r *Replica) damagedCondition(err error) awa.Condition {
 	name := r.ownName()
 	c := awa.NewCondition(awa.DataDamaged, name, fmt.Sprintf("the node list of %s in %s is damaged", name, r.cfg.Dir),
-		"stop the agent, move its data directory away and start it with join. If no other agent has the list, "+
-			"restore a backup")
+		"check the disk, then run {step} for the commands that reset the agent", awa.RunDoctor)
 	c.Text = err.Error() // the error also says what is wrong with the file
 	return c
 }

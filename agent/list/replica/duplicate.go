@@ -120,9 +120,10 @@ func (r *Replica) verifyCaller(ctx context.Context, k mismatchedCaller) awa.Cond
 func (r *Replica) verifyUnlisted(ctx context.Context, k mismatchedCaller, self awa.Self, at string,
 	reached bool) awa.Condition {
 	theirs := peerList{
-		Position: awa.Position{State: k.from.State, Digest: k.from.Digest},
-		cluster:  k.from.Cluster,
-		history:  k.from.History,
+		State:   k.from.State,
+		Digest:  k.from.Digest,
+		cluster: k.from.Cluster,
+		history: k.from.History,
 	}
 	if reached {
 		theirs = listFromAnswer(self, at)

@@ -10,7 +10,6 @@ import (
 
 	"are-we-alive/agent/list/consensus"
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/diagnosis"
 )
 
 // A cluster of one or two agents has one voter, and so does a larger cluster in its first seconds. If
@@ -136,7 +135,7 @@ func (r *Replica) takeRolledBackVotes(ctx context.Context) error {
 func (r *Replica) votersRolledBack(ctx context.Context) bool {
 	voters := r.list.Meta().Voters
 	isFirst := len(voters.UIDs) > 1 && slices.Min(voters.UIDs) == r.uid
-	if !isFirst || r.raft.Held() || r.Leaderless() <= diagnosis.MaxElectionTime {
+	if !isFirst || r.raft.Held() || r.Leaderless() <= awa.MaxElectionTime {
 		return false
 	}
 	mayBeElected := func(self awa.Self) bool {

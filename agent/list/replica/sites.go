@@ -7,7 +7,6 @@ import (
 
 	"are-we-alive/agent/list/consensus"
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/diagnosis"
 )
 
 // This file supplies what package consensus needs to place the votes by site.
@@ -38,7 +37,7 @@ func (r *Replica) siteSizes() consensus.SiteSizes {
 func (r *Replica) areOnRightSites(voters []awa.Node) bool {
 	sites := make([]string, len(voters))
 	for i := range voters {
-		sites[i] = diagnosis.SiteOf(&voters[i])
+		sites[i] = awa.SiteOf(&voters[i])
 	}
 	return r.siteSizes().Misplaced(sites) == 0
 }

@@ -69,7 +69,7 @@ func (b failingList) Apply([]awa.Change) error { return b.err }
 // A failed write is logged as a problem of the local disk, not of the sender. A full disk becomes a condition
 // instead.
 func TestSync_DiskFails(t *testing.T) {
-	for err, full := range map[error]bool{syscall.ENOSPC: true, syscall.EIO: false} {
+	for err, full := range map[error]bool{syscall.ENOSPC: true, syscall.EBADF: false} {
 		net := &network{lists: map[string]awa.ChangeSet{"a:1": changeSetOf(testlist.Changes(t, 3))}}
 		log := &testaid.Log{}
 		r := net.newReplica(t, failingList{newList(t, 2), err})

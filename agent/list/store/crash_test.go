@@ -2,11 +2,13 @@ package store
 
 import (
 	"bufio"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"os"
 	"os/exec"
 	"os/signal"
+	"path/filepath"
 	"strconv"
 	"strings"
 	"syscall"
@@ -250,6 +252,12 @@ func TestStore_doubtful_write_is_the_last(t *testing.T) {
 	if _, err := s.Decide(edits(s, createNode(2))); err != s.failed {
 		t.Errorf("a write after a doubtful one gives %v", err)
 	}
+	dir := filepath.Dir(s.path)
+	noError(t, os.Rename(dir, dir+".away")) // so that a test write fails too
+	if _, err := s.Decide(edits(s, createNode(2))); !errors.Is(err, syscall.ENOENT) {
+		t.Errorf("while the disk is broken, a write gives %v, want the disk's error", err)
+	}
+	noError(t, os.Rename(dir+".away", dir))
 	equal(t, "state", s.State(), 1)
 	equal(t, "state after a restart", reopen(t, s).State(), 1)
 }

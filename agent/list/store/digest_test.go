@@ -155,7 +155,7 @@ func TestOpen_altered(t *testing.T) {
 			noError(t, s.Close())
 			noError(t, editFile(s.path, alter(c.bucket, c.key, c.old, c.new)))
 			_, err := Open(s.path)
-			wantError(t, err, awa.ErrDamaged, s.path, c.words, "damaged", "move the data directory away", "with join")
+			wantError(t, err, awa.ErrDamaged, s.path, c.words, "damaged", "awa-agent doctor")
 		})
 	}
 }
@@ -173,7 +173,7 @@ func TestOpen_flipped(t *testing.T) {
 			b[r.IntN(len(b))] ^= byte(1 + r.IntN(255))
 		}
 		if s, err := Open(writeFile(t, path, b)); err != nil {
-			wantError(t, err, awa.ErrDamaged, path, "move the data directory away")
+			wantError(t, err, awa.ErrDamaged, path, "awa-agent doctor")
 			refused++
 		} else { // the corrupt bytes are unused
 			equal(t, fmt.Sprint("the list of seed ", seed), awa.DigestOf("c1", changesOf(t, s)), want.Digest)
@@ -219,7 +219,7 @@ func TestOpen_upgrades(t *testing.T) {
 	}
 	t.Run("cut short", func(t *testing.T) {
 		path, want := build(t, 10)
-		noError(t, editFile(path, func(tx *bolt.Tx) error { // ce9a265 upgrades in several transactions
+		noError(t, editFile(path, func(tx *bolt.Tx) error { // the upgrade to format 2 took several transactions
 			_, err := putChanges(tx, awa.FirstDigest("c1"), want[:5])
 			return err
 		}))

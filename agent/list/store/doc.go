@@ -23,6 +23,10 @@
 //   - A log entry with an index up to Meta.Index is already applied. Deciding it again changes
 //     nothing.
 //
+// # What a dead disk does
+//
+// Reads and writes fail with the system's error, and the process lives on: see fault.go.
+//
 // # What a crash leaves behind
 //
 // The last transaction is either complete or absent, because bbolt alternates between two meta pages.

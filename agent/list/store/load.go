@@ -36,7 +36,7 @@ func (s *Store) load(tx *bolt.Tx) error {
 			return damage("the data of change %d can't be read", c.ID)
 		}
 		count[c.Action]++
-		head.ClusterName = cmp.Or(c.ClusterName(), head.ClusterName) // d12ac39 doesn't write keyName
+		head.ClusterName = cmp.Or(c.ClusterName(), head.ClusterName) // formatPlain lacks keyName
 		if c.Key != "" && state-c.ID < awa.KeyWindow {
 			keys[c.Key] = c.ID
 		}
@@ -124,7 +124,7 @@ func loadNodes(tx *bolt.Tx) (nodes []awa.Node, err error) {
 		if json.Unmarshal(value, &stored) != nil {
 			return nil, damage("node %d can't be read", id)
 		}
-		delete(stored.Extra, "cluster_name") // d12ac39 stores it as an unknown key
+		delete(stored.Extra, "cluster_name") // formatPlain has it as an unknown key
 		c, _, err := decodeChange(stored.Changed, bucketOf(tx, bucketChanges).Get(idKey(stored.Changed)))
 		if err != nil {
 			return nil, damage("node %d: %v", id, err)

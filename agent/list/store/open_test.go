@@ -92,7 +92,7 @@ func TestOpen_refuses(t *testing.T) {
 		"an empty file": {content(""), "empty"},
 		"one byte":      {content("x"), "backup"},
 		"a text":        {content(strings.Repeat("not a database\n", 5000)), "invalid database"},
-		"zeros":         {content(strings.Repeat("\x00", 100_000)), "start the agent with join"},
+		"zeros":         {content(strings.Repeat("\x00", 100_000)), "awa-agent doctor"},
 		"a directory":   {func(path string) error { os.Remove(path); return os.Mkdir(path, 0o700) }, "is a directory"},
 		"a pipe":        {func(path string) error { os.Remove(path); return syscall.Mkfifo(path, 0o600) }, "a device"},
 		"another bbolt file": {inBolt(func(tx *bolt.Tx) error { return tx.DeleteBucket([]byte(bucketMeta)) }),

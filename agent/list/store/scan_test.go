@@ -17,7 +17,8 @@ func wholeEvent(text string) awa.Event {
 	return awa.Event{ID: 1, At: at, Kind: "k", NodeID: 2, Node: "n", Verdict: "v", Before: "b", Lasted: 15e8, Away: 1e6,
 		Why: text, Cause: "c", Detail: text, State: "s", StopReason: "r", Crashed: true, Crash: &awa.Crash{At: 1, Back: 2},
 		Killed: &awa.Kill{Result: "r"},
-		SeenBy: []string{"a", "b"}, Code: "C", Until: at, Reason: text, By: text, Added: true}
+		SeenBy: []string{"a", "b"}, Code: "C", FailedBefore: 1e9, HadLine: true, Until: at, Reason: text, By: text,
+		Added: true}
 }
 
 func TestDecodeEvent_knowsEveryField(t *testing.T) {

@@ -7,7 +7,7 @@ const spareBytes = 512 << 10
 // keepSpare claims spare disk space when half of it is used up. If the disk has none, the next write tries again. The
 // caller holds writing.
 func (s *Store) keepSpare() {
-	tx, err := s.db.Begin(false)
+	tx, err := s.begin(false)
 	if err != nil {
 		return
 	}

@@ -143,7 +143,7 @@ func TestStore_SetPlace(t *testing.T) {
 	equal(t, "place that was written", reopen(t, s).Meta().Index, 2)
 }
 
-// Release ce9a265 lets a voter fetch changes that its Raft has not applied. Open drops them.
+// In format 2, a voter can have fetched changes that its Raft has not applied. Open drops them.
 func TestOpen_learnedByVoter(t *testing.T) {
 	s := newInitialized(t)
 	mustDecide(t, s, createNode(1), createNode(2))

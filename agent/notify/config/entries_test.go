@@ -10,6 +10,6 @@ func TestEntriesOf_haveNoDays(t *testing.T) {
 	}
 	entry := EntriesOf(value, setting.Targets[0].URL.ID())[0]
 	if string(entry["after"]) != `"24h"` || string(entry["repeat"]) != `"36h"` {
-		t.Errorf("the entry is %s, but the last release reads no days", entry)
+		t.Errorf("the entry is %s, want hours, as in stored entries", entry)
 	}
 }

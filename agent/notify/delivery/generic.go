@@ -16,8 +16,9 @@ var genericKeys = []string{"contenttype", "messagekey", "method", "template", "t
 
 const needsJSON = "add template=json, or remove the key"
 
-// genericRequests sends text or JSON to any webhook, for which every 2xx status is a success. The library keeps its
-// parser private, so the URL is read here: @NAME is a header, $NAME a JSON field, and __NAME passes a reserved key on.
+// genericRequests sends text or JSON to any webhook, for which a 2xx status without a sign-in page is a success. The
+// library keeps its parser private, so the URL is read here: @NAME is a header, $NAME a JSON field, and __NAME passes a
+// reserved key on.
 func genericRequests(m message) ([]request, error) {
 	own := map[string]string{}
 	header := map[string]string{}

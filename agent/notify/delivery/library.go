@@ -3,7 +3,11 @@ package delivery
 // The library shoutrrr defines the URL formats and reads them into its Config types. It sends nothing, because in v0.13.2
 // most services can't be given an HTTP client or a context, and several report success after a failure.
 //
-// Some later versions build with our Go, but v0.22.0 needs Go 1.27. With it, these parts can go:
+// A later version must keep the meaning of stored URLs, and v0.27.0 doesn't. It refuses a whole URL for one bad value, as
+// in pagerduty://…?severity=high, and a Zulip host with an underscore. It uses ntfy.sh if an ntfy URL has no host. It
+// also reads keys that the builders would silently ignore, such as Pushover's encryptionkey.
+//
+// With v0.22.0 or later, these parts could go:
 //
 //   - Every HTTP service has SetHTTPClient, and Telegram reports its failures. The library can then build the
 //     requests of chat.go, push.go and generic.go, with network.send as its client's transport.

@@ -18,7 +18,7 @@ type request struct {
 	// header omits the fields whose value is "".
 	header map[string]string
 	// confirms reports whether an answer with a 2xx status is the service's own success. If it is nil, the status is
-	// enough, unless a detour ends at a web page.
+	// enough, unless the answer is a sign-in page, or a detour ends at any web page.
 	confirms func(answer) bool
 	// refuses, if not nil, reports whether an answer that isn't confirmed is a refusal despite its status.
 	refuses func(answer) bool

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"net"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -47,12 +48,32 @@ func TestGet_namesThePeer(t *testing.T) {
 	}
 }
 
+func TestGet_namesTheFirstChoiceThatLost(t *testing.T) {
+	for first, want := range map[string][]Passed{
+		closed:  {{Addr: closed, Port: "80", Err: syscall.ECONNREFUSED}},
+		dark:    {{Addr: dark, Port: "80"}},
+		noRoute: nil,
+		working: nil,
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			o := Get(t.Context(), awa.Website{URL: "http://shop.test/"}, Network{
+				Addresses: func(context.Context, string) ([]string, error) { return []string{first, working}, nil },
+				Dial:      newWeb(t).dial,
+			})
+			if o.Err != nil || !slices.Equal(o.Passed, want) || !slices.Equal(o.Reached, []string{working}) {
+				t.Errorf("%s first: got %v, passed %v and reached %v, want %v passed and %s reached",
+					first, o.Err, o.Passed, o.Reached, want, working)
+			}
+		})
+	}
+}
+
 // A connection in memory has no round trip of the kernel, so the time of its dial counts.
 func TestRequest_connectKeepsOnlyTheFirstConnection(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		winner, _ := net.Pipe()
 		loser, serverOfLoser := net.Pipe()
-		r := &request{Network: Network{
+		r := &request{
 			Addresses: func(context.Context, string) ([]string, error) { return []string{dark, working}, nil },
 			Dial: func(ctx context.Context, _, addr string) (net.Conn, error) {
 				if addr == working+":80" {
@@ -61,8 +82,7 @@ func TestRequest_connectKeepsOnlyTheFirstConnection(t *testing.T) {
 				}
 				<-ctx.Done() // it succeeds just as it is canceled
 				return loser, nil
-			},
-		}}
+			}}
 		if conn, err := r.connect(t.Context(), "shop.test", "80"); conn != winner || r.RTT != 30*time.Millisecond {
 			t.Errorf("got %v, %v and a round trip of %v, want the faster connection and 30 ms", conn, err, r.RTT)
 		}

@@ -63,6 +63,8 @@ func getRedirected(t *testing.T, site awa.Website, headers ...string) (o Outcome
 func TestGet_sendsWhatABrowserSends(t *testing.T) {
 	for location, want := range map[string]string{
 		"http://shop.test:80/":       "shop.test/",
+		"/a%20b/50%-off/100%#5%":     "shop.test/a%20b/50%25-off/100%25",
+		"/sale?off=50%":              "shop.test/sale?off=50%",
 		"http://shop.test:/":         "shop.test/",
 		"http://shop.test:443/":      "shop.test:443/",
 		"http://Login.test:8080":     "login.test:8080/",
@@ -74,6 +76,19 @@ func TestGet_sendsWhatABrowserSends(t *testing.T) {
 			accept := hops[i].Header.Get("Accept")
 			if got := hops[i].Host + hops[i].RequestURI; got != want || !strings.HasPrefix(accept, "text/html,") {
 				t.Errorf("%s: request %d is for %s as %s, want %s as HTML", location, i+1, got, accept, want)
+			}
+		}
+	}
+}
+
+func TestGet_returnsCookiesAsTheyCame(t *testing.T) {
+	for _, cookie := range []string{`state={"a":1}`, "lang=de,en", "shop[lang]=de", "city=Köln", `a="b c"`, "a=%2B+%=", "a="} {
+		_, hops := getRedirected(t, awa.Website{URL: "http://shop.test/"},
+			"Location: /\r\nSet-Cookie: "+cookie+"; Path=/\r\nSet-Cookie: elsewhere=1; Path=/admin",
+			"Location: /", "Location: http://login.test/")
+		for i, want := range []string{"", cookie, cookie, ""} {
+			if got := hops[i].Header.Get("Cookie"); got != want {
+				t.Errorf("%s: request %d has the cookies %q, want %q", cookie, i+1, got, want)
 			}
 		}
 	}

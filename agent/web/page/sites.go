@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/diagnosis"
 	"are-we-alive/pkg/report"
 	"are-we-alive/pkg/sites"
 )
@@ -21,7 +20,7 @@ func (d PathsData) siteRows(layout sites.Layout) (rows []siteRow) {
 	for i, lines := range d.Pool.Grid(layout) {
 		row := siteRow{Site: layout.All[i]}
 		if row.Name != "" && row.Offline == 0 {
-			row.URL = d.Query.WithFilter(diagnosis.SiteLabel + "=" + row.Name).URL()
+			row.URL = d.Query.WithFilter(awa.SiteLabel + "=" + row.Name).URL()
 		}
 		for _, line := range lines {
 			row.Cells = append(row.Cells, newLineCell(line))
@@ -36,7 +35,7 @@ func (d PathsData) siteRows(layout sites.Layout) (rows []siteRow) {
 
 func newLineCell(l sites.Line) pathCell {
 	cell := pathCell{Word: l.Word(), HasLoss: l.HasLoss(), Problems: l.Problems(), Shade: shadeOf(l.RTT)}
-	cell.RTT, cell.Loss = report.MatrixPath{Path: awa.Path{RTT: l.RTT, Loss: l.Loss}}.Texts()
+	cell.RTT, cell.Loss = report.MatrixPath{RTT: l.RTT, Loss: l.Loss}.Texts()
 	switch {
 	case l.Broken > 0:
 		cell.Class = Down

@@ -173,7 +173,7 @@ func (a Alarm) End(nodes string) string {
 
 // Past returns the headline of an alarm that is already over, without a duration.
 func (a Alarm) Past(nodes string) string {
-	return a.text(nodes, func(f diagnosis.Finding) string { return strings.TrimSuffix(f.PastHeadline(0), " for a while") })
+	return a.text(nodes, func(f diagnosis.Finding) string { return strings.Replace(f.PastHeadline(0), " for a while", "", 1) })
 }
 
 // Why returns the cause in a few words, for one node.
@@ -198,7 +198,7 @@ func (a Alarm) Plugin(nodes string) string { return Plain(a.Line(nodes)) }
 
 // Advice returns the advice with its server, as people read it, but without a final period.
 func (a Alarm) Advice(nodes string) string {
-	return a.text(nodes, func(f diagnosis.Finding) string { return strings.TrimSuffix(f.Advice().String(), ".") })
+	return a.text(nodes, func(f diagnosis.Finding) string { return f.Advice().WithoutPeriod() })
 }
 
 // Do returns the advice as JSON has it: without its server, and with its commands in backticks.

@@ -30,7 +30,8 @@ func (p *process) lookUp(ctx context.Context, host string) ([]string, error) {
 	l := lookup{host: host, at: time.Now(), isRefresh: len(p.names.Remembered(host)) > 0}
 	l.isRefresh = l.isRefresh && l.at.After(p.started) // an agent looks up all names when it starts
 	p.w.observe(func(j *Judge) { j.countLookup(p, l) })
-	if m := p.w.now(); m.dnsIsDown || m.of(p.w.byHost[host]).hasDeadDomain || !p.state().linked {
+	m := p.w.now()
+	if m.dnsIsDown || m.of(p.w.byHost[host]).hasDeadDomain || p.state().hasDeadResolver || !p.state().linked {
 		pause(ctx, 5*time.Second)
 		return nil, &net.DNSError{Err: "i/o timeout", Name: host, IsTimeout: true}
 	}

@@ -151,19 +151,21 @@ func (p *process) startKnock(ctx context.Context, addr string, done func(error))
 // startConnect implements probe.Connect.
 func (p *process) startConnect(ctx context.Context, host string, _ []awa.Port, done func(time.Duration, error)) {
 	p.checkMayProbe(host)
-	go func() {
-		if p.state().lacksDescriptors {
-			done(0, failed(awa.StageConnect, awa.ErrShortage))
-			return
-		}
-		err := p.connect(ctx, host)
-		probe := Probe{From: p.server.name}
-		if err == nil || errors.Is(err, syscall.ECONNREFUSED) {
-			probe.Answered = time.Now()
-		}
-		p.w.noteProbe(host, probe)
-		done(0, err)
-	}()
+	go func() { done(0, p.probePort(ctx, host)) }()
+}
+
+// probePort connects to a node without an agent, and records that for World.TakeProbes.
+func (p *process) probePort(ctx context.Context, host string) error {
+	if p.state().lacksDescriptors {
+		return failed(awa.StageConnect, awa.ErrShortage)
+	}
+	err := p.connect(ctx, host)
+	probe := Probe{From: p.server.name}
+	if err == nil || errors.Is(err, syscall.ECONNREFUSED) {
+		probe.Answered = time.Now()
+	}
+	p.w.noteProbe(host, probe)
+	return err
 }
 
 // startEcho implements probe.Echo.

@@ -73,12 +73,12 @@ func (s *story) play(t *testing.T) {
 		if s.onlyWay != "" {
 			w.SetService("chat", sim.IsOutOfReach, without(s.agents(), s.onlyWay)...)
 		}
-		w.Judge()
+		w.Judge().DemandReasons()
 		w.Begin()
 		w.Advance(20 * time.Second) // until each device has been probed
 		s.wantQuiet(40*time.Second + s.moment)
-		if s.websites > 0 { // so that the moments lie around their requests, at 20 s past the minute
-			s.wantQuiet(4 * time.Second)
+		if s.websites > 0 { // so that the moments lie around a watcher's requests, at 10 s past the minute
+			s.wantQuiet(54 * time.Second)
 		}
 		s.strike()
 		s.course.play(s)

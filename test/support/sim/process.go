@@ -38,7 +38,8 @@ type process struct {
 	dispatcher *notify.Dispatcher
 	recorder   *recorder // nil without Options.Records
 	repairs    repair.Tracker
-	isStopping atomic.Bool // it ends in an orderly way
+	sweepsWith map[notify.Subject]int // for each of its problems, how many sweeps in a row have had it
+	isStopping atomic.Bool            // it ends in an orderly way
 
 	// World.mu guards the rest.
 	idle     map[*server][]*process // for each idle connection to a server, the process at its other end
@@ -57,12 +58,13 @@ func (w *World) install(s *server) *process {
 	watchedUntil, _ := eventStore{p}.Watched()
 	p.dispatcher = notify.NewDispatcher(notify.Agent{
 		UID: p.state().node.UID, Store: s.disk, Fetch: p.fetchLedger, WatchedUntil: watchedUntil, Clock: time.Now, Log: log,
+		RecordWithheld: p.recordWithheld,
 	})
 	p.setChannels()
 	p.recorder = p.newRecorder(log)
 	probers := probe.Config{
 		Connect: p.startConnect, Echo: p.startEcho, TCPInterval: w.options.TCPInterval, Watch: w.options.Watch,
-		Lookup: p.lookUpWebsite, Dial: p.dialWebsite, ServerAt: w.serverAt,
+		Lookup: p.lookUpWebsite, Dial: p.dialWebsite, ServerAt: w.serverAt, Open: p.openSSH,
 	}
 	p.watcher = watch.New(watch.Config{
 		ContactClient: p, OutboundOnly: s.isOutboundOnly, WatchedUntil: watchedUntil,
@@ -156,8 +158,8 @@ func (m *moment) selfOf(s *server) awa.Self {
 	st := m.of(s)
 	now := time.Now().Add(st.skew)
 	self := awa.Self{Name: st.node.Name, UID: st.node.UID, Cluster: clusterID, State: m.listState, Boot: st.bootID(),
-		Time: now.Unix(), TimeMS: now.UnixMilli(), TCP: true, Ping: true, Kinds: awa.LaterKinds(),
-		CantPing: st.cantPing, Vitals: awa.Vitals{Crash: st.lastCrash},
+		Time: now.Unix(), TimeMS: now.UnixMilli(), Kinds: awa.LaterKinds(),
+		CantPing: st.cantPing, Crash: st.lastCrash,
 		Leader: m.leaderOf(s).UID}
 	if st.check != "" {
 		self.Checks = []awa.CheckResult{{Name: "raid", State: st.check, Text: "md0 is " + string(st.check)}}
@@ -230,4 +232,5 @@ func (p *process) swept(result watch.Result) {
 	}
 	p.repairs.Note(st, findings, diagnosis.Watch{Now: time.Now(), Since: p.started, Interval: p.watcher.Interval()})
 	p.dispatcher.AddSweep(notify.Sweep{Status: st, Findings: findings, Interval: p.watcher.Interval()})
+	p.demandReasons(st, findings)
 }

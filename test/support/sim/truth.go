@@ -51,8 +51,12 @@ type state struct {
 	diskFull         bool
 	savedAt          int64 // see awa.Self
 
-	reply         Reply // of a website
-	hasDeadDomain bool  // the name servers of a website's own domain are silent
+	ssh          SSH     // of a node that is watched by port 22
+	sshStallsFor *server // the agent that gets no greeting, or nil
+
+	reply           Reply // of a website
+	hasDeadDomain   bool  // the name servers of a website's own domain are silent
+	hasDeadResolver bool  // only this agent's lookups fail
 
 	boots int
 	// notesCrashes is set if its agent reports unexpected reboots, which the first releases don't. ranUntil is when that

@@ -2,6 +2,7 @@ package sim
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -25,9 +26,15 @@ type Reply string
 const (
 	Replies200   Reply = ""
 	Replies503   Reply = "503"
+	Replies403   Reply = "403"
+	Replies429   Reply = "429"
 	NeverReplies Reply = "none"
 	// RepliesMixed is a balancer that sends every second request to a backend which replies 503.
 	RepliesMixed Reply = "mixed"
+	// HangsSometimes is likewise for a backend that never replies.
+	HangsSometimes Reply = "hangs sometimes"
+	// AsksForPause is a rate limit with a Retry-After of 10 min.
+	AsksForPause Reply = "pause"
 )
 
 func (s *server) isWebsite() bool { return s.kind == awa.KindHTTP }
@@ -50,6 +57,20 @@ func (w *World) SetReply(r Reply, websites ...string) {
 	for _, name := range websites {
 		w.set(w.named(name), func(st *state) { st.reply = r })
 	}
+}
+
+// SetReplyTo sets what all websites do with the requests of some agents, unless it is Replies200.
+func (w *World) SetReplyTo(r Reply, agents ...string) {
+	w.tell("SetReplyTo", r, agents)
+	for _, name := range agents {
+		w.set(w.named(name), func(st *state) { st.reply = r })
+	}
+}
+
+// SetResolver starts the name server of one agent, or makes it silent.
+func (w *World) SetResolver(agent string, up bool) {
+	w.tell("SetResolver", agent, up)
+	w.set(w.named(agent), func(st *state) { st.hasDeadResolver = !up })
 }
 
 // SetDomain starts the name servers of a website's own domain, or makes them silent.
@@ -97,13 +118,22 @@ func (p *process) serve(conn net.Conn) {
 	}
 	p.w.noteProbe(request.Host, Probe{From: p.server.name, Answered: time.Now()})
 	website := p.w.byHost[request.Host]
-	reply := p.w.now().of(website).reply
-	if reply == RepliesMixed {
+	reply := cmp.Or(p.state().reply, p.w.now().of(website).reply)
+	switch reply {
+	case RepliesMixed:
 		reply = []Reply{Replies200, Replies503}[website.balanced.Add(1)%2]
+	case HangsSometimes:
+		reply = []Reply{Replies200, NeverReplies}[p.server.balanced.Add(1)%2]
 	}
 	switch reply {
 	case Replies200:
 		fmt.Fprint(conn, "HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n")
+	case Replies403:
+		fmt.Fprint(conn, "HTTP/1.1 403 Forbidden\r\n\r\n")
+	case Replies429:
+		fmt.Fprint(conn, "HTTP/1.1 429 Too Many Requests\r\n\r\n")
+	case AsksForPause:
+		fmt.Fprint(conn, "HTTP/1.1 429 Too Many Requests\r\nRetry-After: 600\r\n\r\n")
 	case Replies503:
 		fmt.Fprint(conn, "HTTP/1.1 503 Service Unavailable\r\n\r\n")
 	}

@@ -16,6 +16,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"are-we-alive/agent/notify"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/test/support/testaid"
 )
@@ -78,9 +79,11 @@ type server struct {
 	pingsSent      bucket
 	pingsReceived  recent
 	probes         []Probe
-	balanced       atomic.Uint64 // requests that have got RepliesMixed
-	events         []awa.Event   // of its agent
-	reports        reports       // of a stand-in
+	sshLog         []time.Time
+	balanced       atomic.Uint64     // a website's requests that have got RepliesMixed, or an agent's with HangsSometimes
+	events         []awa.Event       // of its agent
+	withheld       []notify.Withheld // what its agent has stored
+	reports        reports           // of a stand-in
 }
 
 func (s *server) hasAgent() bool   { return s.kind == awa.KindAgent }

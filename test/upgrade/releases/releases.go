@@ -3,8 +3,8 @@ package releases
 
 import "slices"
 
-// Last is the last release. Only its programs run beside today's.
-const Last = "1a02803c"
+// Last is the last release, version 0.1.0. Only its programs run beside today's.
+const Last = "e33f892b"
 
 // All returns the commits whose data must open, oldest first: the first build with each layout of the data, and Last.
 func All() []string {

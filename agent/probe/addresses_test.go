@@ -1,0 +1,80 @@
+package probe_test
+
+import (
+	"testing"
+	"time"
+
+	"are-we-alive/agent/probe"
+)
+
+func TestAddresses_deadOneBesideAGoodOne(t *testing.T) {
+	const v4, v6, otherV4 = "192.0.2.1", "2001:db8::1", "192.0.2.2"
+	for name, c := range map[string]struct {
+		good, dead        string
+		behavior          int
+		hasWorked, isAway bool
+		want              string // the warning's text
+	}{
+		"IPv4 has always refused":     {good: v6, dead: v4, behavior: refuses, want: "port closed"},
+		"IPv6 refuses":                {good: v4, dead: v6, behavior: refuses, hasWorked: true, want: "port closed"},
+		"IPv6 falls silent":           {good: v4, dead: v6, behavior: isDark, hasWorked: true, want: "no answer"},
+		"IPv4 falls silent":           {good: v4, dead: otherV4, behavior: isDark, hasWorked: true, want: "no answer"},
+		"a firewall rejects all IPv6": {good: v4, dead: v6, behavior: refuses},
+		"its server reboots":          {good: v4, dead: otherV4, behavior: isDark, hasWorked: true, isAway: true},
+	} {
+		withNewWebsites(t, 1, 1, func(in *internet) {
+			in.change(func() { in.address["site0.test"] = c.dead + " " + c.good })
+			if c.hasWorked {
+				in.sweepFor(3 * time.Minute)
+			}
+			in.change(func() {
+				in.behavior[c.dead] = c.behavior
+				if c.isAway {
+					in.away = c.dead
+				}
+			})
+			found, _ := in.await(4*time.Minute, failsOrIsMixed)
+			if len(found) == 0 && c.want == "" {
+				return
+			}
+			if len(found) != 1 || found[0].Err != nil {
+				in.t.Fatalf("%s: got %+v, want the warning %q", name, found, c.want)
+			}
+			if bad := found[0].Web.Bad; bad.Error != c.want || bad.Peer != c.dead || bad.MayBePath != (c.behavior == isDark) {
+				t.Errorf("%s: got %+v, want %q at %s", name, bad, c.want, c.dead)
+			}
+		})
+	}
+}
+
+func TestAddresses_earlierErrorMakesNoTimeoutCertain(t *testing.T) {
+	withNewWebsites(t, 1, 1, func(in *internet) {
+		in.change(func() { in.address["site0.test"] = "192.0.2.1 192.0.2.2" })
+		in.sweepFor(3 * time.Minute)
+		in.change(func() { in.behavior["site0.test"] = 502 })
+		in.await(time.Minute, func(r probe.Result) bool { return r.Web != nil && r.Web.Bad != nil })
+		in.change(func() { delete(in.behavior, "site0.test") })
+		in.sweepFor(2 * time.Minute)
+		in.change(func() { in.behavior["192.0.2.1"] = isDark })
+		if found, _ := in.await(5*time.Minute, isMixed); len(found) != 1 || !found[0].Web.Bad.MayBePath {
+			in.t.Errorf("got %+v, want timeouts that may be this agent's path", found)
+		}
+	})
+}
+
+func TestAddresses_agentThatLosesIPv6BlamesNoWebsite(t *testing.T) {
+	withNewWebsites(t, 2, 2, func(in *internet) {
+		in.change(func() {
+			in.address["site0.test"] = "2001:db8::1 192.0.2.1"
+			in.address["site1.test"] = "2001:db8::2 192.0.2.2"
+		})
+		in.sweepFor(3 * time.Minute)
+		in.change(func() {
+			in.behavior["2001:db8::1"] = isDark
+			in.behavior["2001:db8::2"] = isDark
+		})
+		if found, _ := in.await(10*time.Minute, failsOrIsMixed); len(found) > 0 {
+			t.Errorf("got %+v, want no problem", found[0].Web.Bad)
+		}
+	})
+}
