@@ -49,7 +49,7 @@ func TestAgentless(t *testing.T) {
 		1) + ")" // depending on whether the test's user may ping
 	line := "AWA CRITICAL - " + say.Offline("silent") + ": " + silence + ". " + say.PortClosed.Plugin("closed") + ". " +
 		say.Of(diagnosis.NameUnknown).Plugin("lost") + ` \(28 of 31 online\) \|`
-	a.AwaitOutput("check_awa -v", line, "On closed, start the service", "!systemctl", "exit 2")
+	a.AwaitOutput("check_awa -v", line, "Check the service on port", "!systemctl", "exit 2")
 	a.AwaitOutput("check_awa --node switch1 -o json", `"verdict":"online"`, `"tcp":\["`+closed, `!"version"|skew_s`)
 	a.AwaitOutput("check_awa --node web01 -o influx", `awa_node,.*group=web.*node=web01 .*online=1i`)
 	a.AwaitOutput("/check", line)

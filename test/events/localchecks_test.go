@@ -62,8 +62,8 @@ func TestLocalChecks(t *testing.T) {
 		`"checks":\[{"name":"disk","state":"critical","text":"CRITICAL: 4 % free"[^}]*},{"name":"fine"`)
 	a1.AwaitOutput("check_awa -o influx", `awa_check,check=disk,.*node=web3 agent="a1",state=2i`)
 	a1.AwaitOutput("/metrics", `awa_check_state{check="disk",node="web3"} 2`, `awa_check_state{check="fine",node="web3"} 0`)
-	a1.AwaitOutput("/", "<h2>"+critical("<a [^>]*>web3</a>")+"</h2>", "<samp>CRITICAL: 4 % free",
-		"<span>"+critical("<b>web3</b>"), `<tr[^>]* class="bad"`, `!<tr[^>]* class="off"`)
+	a1.AwaitOutput("/", "<h2><a [^>]*>"+critical("web3")+"</a></h2>", "<samp>CRITICAL: 4 % free",
+		"<span>"+critical("web3"), `<tr[^>]* class="bad"`, `!<tr[^>]* class="off"`)
 	awaitSeverities("warning critical")
 
 	a.Kill()

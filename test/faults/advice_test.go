@@ -11,6 +11,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -130,7 +131,7 @@ func (a *agent) redoSetAside(file, node string) {
 	a.c.t.Helper()
 	says := func(want bool) {
 		a.c.t.Helper()
-		command := "sudo awa-agent changes --file " + file + " to see how to repeat them. Then run sudo rm " + file
+		command := "awa-agent changes --file " + file + " to see how to repeat them. Then run rm " + file
 		testaid.Await(a.c.t, waitMost, func() error {
 			for _, h := range a.c.ask(a).Health {
 				if h.Code == "SET_ASIDE" && (!want || h.State != 1 || !strings.HasSuffix(h.Text, command)) {
@@ -313,7 +314,7 @@ func TestAdvice_ownFault(t *testing.T) {
 			db1.start()
 			testaid.Await(t, waitMost, func() error {
 				got := c.ask(db1)
-				hasSaved := test.force && got.State == 1 && strings.Contains(got.Text, "were saved to a file")
+				hasSaved := test.force && got.State == 1 && strings.Contains(got.Text, "node list were undone")
 				if got.State != 0 && !hasSaved {
 					return errors.New(got.Text)
 				}
@@ -330,8 +331,9 @@ func TestAdvice_ownFault(t *testing.T) {
 					t.Errorf("%s has set aside %v", a.name, files)
 				}
 			}
-			if told := c.notifications(); strings.Contains(told, "recover") || strings.Contains(told, "for good") {
-				t.Errorf("people were told:\n%s", told)
+			// A notification can mention the forced recovery, but must not advise one.
+			if sent := c.notifications(); regexp.MustCompile(`\brecover\b|for good`).MatchString(sent) {
+				t.Errorf("a notification advises a recovery:\n%s", sent)
 			}
 		})
 	}
@@ -352,7 +354,7 @@ func TestAdvice_moved(t *testing.T) {
 			moved.host.addr = now
 			for _, a := range c.agents {
 				cause := say.Of(diagnosis.Moved).CallsFrom(now, before).Line(moved.name)
-				advice := "on " + moved.name + ", run awa-agent doctor. It says whether to wait for a new lease"
+				advice := "on " + moved.name + ", run awa-agent doctor to see whether the server has a new address"
 				if a == moved {
 					cause = fmt.Sprintf("%s is listed at %s, but its address has changed to %s", moved.name, before, now)
 					advice = "set my_host to " + now + ", and restart the agent"

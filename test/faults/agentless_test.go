@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/diagnosis"
 	"are-we-alive/test/support/say"
 	"are-we-alive/test/support/testaid"
@@ -158,6 +159,31 @@ func TestAgentless_nameResolvesToLoopback(t *testing.T) {
 	c.names.set(name, dns1.addr)
 	c.awaitVerdict("by-ping", "online", c.agents...)
 	c.awaitVerdict("by-port", "online", c.agents...)
+}
+
+// A server's name gets a new address, where nothing answers yet, while the old server still runs.
+func TestAgentless_waitLooksNamesUpAgain(t *testing.T) {
+	t.Parallel()
+	for name, silentFor := range map[string]time.Duration{"at once": 0, "the first query is lost": 3 * time.Second} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			const moved = "moved.awa.test"
+			c := newSmallCluster(t, 2)
+			c.names = newNameServer(c.net.bridge)
+			c.names.set(moved, c.addAppliance("old").addr)
+			c.startProbing()
+			c.edit(c.n(1), "node", "add", moved, moved, "443", "--tcp")
+			c.awaitVerdict(moved, "online", c.agents...)
+
+			c.names.set(moved, subnet+"77")
+			<-time.After(awa.DefaultWatch) // for a sweep that has both agents, and until no lookup is new
+			c.names.silence(true)
+			time.AfterFunc(silentFor, func() { c.names.silence(false) })
+			if got := c.askWith([]string{"--wait", "30s", "--ready", "--node", moved}, c.n(1)); got.State == stateOK {
+				t.Errorf("its name leads to a dead address, and check_awa says: %s", got.Text)
+			}
+		})
+	}
 }
 
 // Ping distinguishes a firewall from a power loss, but never makes an agent's node online.

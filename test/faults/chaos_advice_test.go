@@ -30,10 +30,9 @@ func (c *chaos) noteUnlisted(from time.Time, agents ...*agent) {
 
 // judgeAdvice checks that no answer advises stopping or emptying a healthy agent. The chaos never runs a copy of an
 // agent, starts a second cluster or damages a file, so such advice is right only for an agent that is not on the list.
-// Advice that starts with "if this lasts a minute" counts once the code has lasted that long.
+// Advice that starts with awa.SeeReset counts once the code has lasted that long.
 func (c *chaos) judgeAdvice(answers []witnessed, servers []*agent) {
 	c.t.Helper()
-	destructive := regexp.MustCompile(`\b(empty|move) (its|their) data director`)
 	alwaysWrong := []awa.HealthCode{awa.Duplicate, awa.OtherCluster, awa.DataDamaged}
 	seen := map[awa.HealthCode]int{}
 	counts := map[awa.HealthCode]int{}
@@ -47,8 +46,8 @@ func (c *chaos) judgeAdvice(answers []witnessed, servers []*agent) {
 				wrong = !c.namesUnlisted(health.Agent+" "+health.Text, span{w.began, w.ended}, servers)
 			case slices.Contains(alwaysWrong, code):
 				wrong = true
-			case destructive.MatchString(health.Text):
-				waits := strings.Contains(health.Text, "if this lasts a minute")
+			case strings.Contains(health.Text, awa.SeeReset):
+				waits := strings.Contains(health.Text, "if this lasts, run")
 				wrong = !waits || lasted(answers[:i+1], health.Code) >= time.Minute
 			}
 			if !wrong {

@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/diagnosis"
 	"are-we-alive/test/support/testaid"
 )
 
@@ -112,7 +111,7 @@ func (c *chaos) setSite(through, a *agent, site string) {
 		return err
 	})
 	data := fmt.Appendf(nil, `{"id":%d,"name":%q,"host":%q,"port":%q,"labels":{%q:%q}}`,
-		n.ID, n.Name, n.Host, n.Port, diagnosis.SiteLabel, site)
+		n.ID, n.Name, n.Host, n.Port, awa.SiteLabel, site)
 	edit := awa.Edit{Action: awa.Update, Data: data, Key: record.Key}
 	testaid.Await(c.t, voterMost, func() (err error) {
 		ctx, cancel := context.WithTimeout(c.t.Context(), attemptMost)

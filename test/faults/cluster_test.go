@@ -357,6 +357,17 @@ func (c *cluster) check(args []string, agents ...*agent) (answer, error) {
 	return got, nil
 }
 
+// awaitAnswer waits until a started agent answers, which on a busy disk can be seconds after it listens.
+func (c *cluster) awaitAnswer(at *agent) {
+	c.t.Helper()
+	testaid.Await(c.t, waitMost, func() error {
+		if got := c.ask(at); got.Agent != at.name {
+			return fmt.Errorf("asked %s: %s", at.name, got.Text)
+		}
+		return nil
+	})
+}
+
 // awaitAll waits until an agent sees all five online and check_awa has no
 // alarm, and returns how long that took.
 func (c *cluster) awaitAll(at *agent) time.Duration {
@@ -390,6 +401,8 @@ func (l *logBook) tail() string {
 type sighting struct {
 	Time                           time.Time
 	Level, Node, Stage, Msg, Error string
+	Stopped                        string // why its agent has said goodbye
+	SeenBy                         string `json:"seen_by"`
 }
 
 // sightings returns the sightings after an offset in the log, in order.

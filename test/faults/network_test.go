@@ -269,7 +269,7 @@ func namespaces(prefix string) ([]string, error) {
 // processes returns the pids in a namespace.
 func processes(ns string) (pids []int, err error) {
 	out, err := exec.Command("ip", "netns", "pids", ns).Output()
-	for _, text := range strings.Fields(string(out)) {
+	for text := range strings.FieldsSeq(string(out)) {
 		if pid, err := strconv.Atoi(text); err == nil {
 			pids = append(pids, pid)
 		}

@@ -34,7 +34,8 @@ type watched struct {
 }
 
 // Seven agents behind one address watch real servers, all with default settings, while people run check_awa and log
-// in from that address. The servers notice nothing. Then they die, and the cluster notices in time.
+// in from that address. The servers notice nothing but the waits for SSH's greeting. Then they die, and the cluster
+// notices in time.
 func TestQuiet(t *testing.T) {
 	duration := *runFor
 	c := newSmallCluster(t, 7)
@@ -66,7 +67,7 @@ func TestQuiet(t *testing.T) {
 	stranger := c.net.addOuterHost("stranger", 99)
 	for _, s := range servers {
 		s.wantFewProbes(c.agents)
-		s.wantNoComplaints(stranger)
+		s.wantNoComplaints(stranger, duration)
 	}
 	if t.Failed() {
 		return // after false alarms, the times of the true ones mean nothing
@@ -172,20 +173,24 @@ func listProbes(probes []packet, agents []*agent) string {
 	return strings.Join(items, ", ")
 }
 
-// wantNoComplaints checks that the daemon has noticed no probe. An ordinary connection from the stranger then shows
-// that a complaint would have been seen.
-func (s *watched) wantNoComplaints(stranger *host) {
+// wantNoComplaints checks that the daemon has noticed no probe, apart from those that wait for SSH's greeting. An
+// ordinary connection from the stranger then shows that a complaint would have been seen.
+func (s *watched) wantNoComplaints(stranger *host, watchedFor time.Duration) {
 	t := s.host.t
 	t.Helper()
-	if all := s.complaints(); len(all) > 0 {
-		t.Errorf("%s: %d complaints, beginning with %q", s.name, len(all), all[:min(len(all), 4)])
+	before := s.complaints()
+	connections := s.loggedConnections()
+	isAllowed := s.port == "22" && connections <= mostFromCluster+int(watchedFor/greetingEvery) &&
+		len(before) <= linesPerConnection*connections
+	if len(before) > 0 && !isAllowed {
+		t.Errorf("%s: %d complaints, beginning with %q", s.name, len(before), before[:min(len(before), 8)])
 		return
 	}
 	conn, err := stranger.dial(t.Context(), "tcp", net.JoinHostPort(s.host.addr, s.port))
 	testaid.NoError(t, err)
 	testaid.NoError(t, conn.Close())
 	testaid.Await(t, waitMost, func() error {
-		if len(s.complaints()) == 0 {
+		if len(s.complaints()) == len(before) {
 			return fmt.Errorf("%s doesn't complain of an ordinary connection without a login", s.name)
 		}
 		return nil

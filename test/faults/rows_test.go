@@ -215,6 +215,7 @@ func dnsRows() []row {
 	again := func(c *cluster) {
 		c.n(4).stop()
 		c.n(4).start()
+		c.awaitAnswer(c.n(4))
 	}
 	all := []expect{expectAt(1, 0), expectAt(2, 0), expectAt(3, 0), expectAt(5, 0)}
 	quiet := []int{1, 2, 3, 5}
@@ -243,6 +244,7 @@ func dnsRows() []row {
 			again(c)
 			c.n(2).stop()
 			c.n(2).start()
+			c.awaitAnswer(c.n(2))
 		},
 		expect: []expect{expectAt(2, 0), expectAt(1, 0)}, quiet: []int{1, 2, 3, 5},
 		within: inAll,

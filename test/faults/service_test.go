@@ -18,7 +18,10 @@ type service struct {
 	host *host
 	port string
 	log  testaid.Log
-	kill func() // kills the daemon, and waits until it is gone
+	// syslogFile has the log as a syslog daemon writes it. Only sshd has one.
+	syslogFile string
+	signal     func(os.Signal) error
+	kill       func() // kills the daemon, and waits until it is gone
 
 	// login logs in from a host, as an administrator does.
 	login func(from *host) error
@@ -32,6 +35,7 @@ func (s *service) start(daemon *exec.Cmd, ready string) {
 	t.Helper()
 	daemon.Stderr = &s.log
 	testaid.NoError(t, daemon.Start())
+	s.signal = daemon.Process.Signal
 	s.kill = sync.OnceFunc(func() {
 		daemon.Process.Kill() // fails if it has ended
 		daemon.Wait()         // reports the signal

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"are-we-alive/agent/watch/verdict"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/test/support/testaid"
 )
@@ -83,6 +84,11 @@ func (c *cluster) play(t *testing.T, r row) string {
 	for _, a := range c.agents {
 		c.awaitAll(a) // even if the previous row failed
 	}
+	for _, e := range r.expect {
+		if slices.ContainsFunc(e.nodes, func(n node) bool { return n.verdict != "online" }) {
+			c.awaitPromptAnswers(e.ask)
+		}
+	}
 	mended := false
 	mend := func() {
 		if !mended {
@@ -94,7 +100,7 @@ func (c *cluster) play(t *testing.T, r row) string {
 
 	r.breaks(c)
 	broken := time.Now()
-	swept := broken.Add(3 * time.Second) // the end of a sweep that began while the row restarted an agent
+	swept := broken.Add(testaid.Stretch(3 * time.Second)) // the end of a sweep that began while the row restarted an agent
 	from := map[int]int{}
 	for _, number := range r.quiet {
 		from[number] = c.n(number).log.len()
@@ -119,8 +125,10 @@ func (c *cluster) play(t *testing.T, r row) string {
 	back := time.Since(begin)
 	for _, number := range r.quiet {
 		for _, s := range c.n(number).log.sightings(from[number]) {
-			isStarting := s.Error == awa.Refused || s.Stage != string(awa.StageConnect) // it listens before it answers
-			if isStarting && s.Time.Before(swept) {
+			// A restarted agent listens before it answers. While it is down, a name with a silent address refuses nothing.
+			isStarting := s.Error == awa.Refused || s.Stage != string(awa.StageConnect)
+			wasDown := s.Stopped != "" && s.SeenBy == ""
+			if (isStarting || wasDown) && s.Time.Before(swept) {
 				continue
 			}
 			t.Errorf("%s: a false alarm in the log of n%d: %+v", r.name, number, s)
@@ -140,6 +148,27 @@ func (c *cluster) play(t *testing.T, r row) string {
 		out.WriteString("\n")
 	}
 	return out.String()
+}
+
+// awaitPromptAnswers runs checks until the given agents have forgotten all late answers, such as those of a node that an
+// earlier row froze or restarted. They look like packet loss, which excuses a node's silence for verdict.LossGrace.
+func (c *cluster) awaitPromptAnswers(numbers []int) {
+	c.t.Helper()
+	const remembered = 16
+	isLate := func(n nodeAnswer) bool { return n.AnswerTime >= verdict.ResendDelay.Seconds() }
+	for _, number := range numbers {
+		if number > len(c.agents) { // the row has yet to start it
+			continue
+		}
+		testaid.Await(c.t, time.Minute, func() error {
+			for range remembered {
+				if nodes := c.ask(c.n(number)).Nodes; slices.ContainsFunc(nodes, isLate) {
+					return fmt.Errorf("n%d still gets late answers: %+v", number, nodes)
+				}
+			}
+			return nil
+		})
+	}
 }
 
 // reportTo directs failures to the given test.

@@ -32,7 +32,7 @@ const (
 func (tr *truth) begin(kind faultKind, h, peer *host) {
 	active := func(f fault) bool { return f.to.IsZero() && f.kind == kind && f.host == h && f.peer == peer }
 	if !slices.ContainsFunc(tr.faults, active) {
-		tr.faults = append(tr.faults, fault{span: span{from: time.Now()}, kind: kind, host: h, peer: peer})
+		tr.faults = append(tr.faults, fault{from: time.Now(), kind: kind, host: h, peer: peer})
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 
 	"are-we-alive/pkg/awa"
@@ -51,7 +52,7 @@ func TestVolumes(t *testing.T) {
 			chat.subscribe()
 			sick, other := c.n(1), c.n(2)
 			sick.log.expected = true
-			sick.startInstalled(image, test.dir)
+			sick.startInstalled(image, test.dir, "--first")
 			for _, a := range c.except(sick) {
 				a.start("--join", sick.host.addr)
 			}
@@ -88,6 +89,60 @@ func TestVolumes(t *testing.T) {
 	}
 }
 
+// The disk with an agent's data dies while awa.db is not in the page cache, as on a server that is short of memory.
+func TestVolumes_ownDiskDies(t *testing.T) {
+	t.Parallel()
+	// A write past the page cache takes the file out of it, even the pages that the agent has mapped.
+	const dropPages = `sync -f "$DIR"; cp "$DIR/awa.db" "$IMAGE.copy"
+		dd if="$IMAGE.copy" of="$DIR/awa.db" bs=4k oflag=direct conv=notrunc,fsync; `
+	for name, test := range map[string]struct {
+		agents      int
+		sick        int
+		kind, fault string
+		isEdited    bool
+	}{
+		"the only agent":      {1, 1, "ext4", loseStorage, true},
+		"the only voter":      {2, 1, "xfs", shutDown, true},
+		"the leader":          {3, 1, "xfs", shutDown, false},
+		"a voter":             {3, 2, "ext4", loseStorage, false},
+		"a voter, in an edit": {3, 2, "xfs", shutDown, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			image := newImage(t, test.kind)
+			c := newSmallCluster(t, test.agents)
+			chat := newReceiver(c)
+			chat.subscribe()
+			sick := c.n(test.sick)
+			sick.log.expected = true
+			for _, a := range c.agents {
+				join := "--join=" + c.n(1).host.addr
+				if a == c.n(1) {
+					join = "--first"
+				}
+				if a == sick {
+					a.startInstalled(image, awa.DataDir, join)
+				} else {
+					a.start(join)
+				}
+			}
+			c.awaitOK()
+
+			sick.process.Signal(syscall.SIGSTOP) // so that it reads no page back
+			sick.onVolume(image, awa.DataDir, dropPages+test.fault)
+			sick.process.Signal(syscall.SIGCONT)
+			if test.isEdited { // without another voter, the edit fails
+				c.monitor.command(program.Path("awa-agent"), "node", "set", sick.name, "--label", "edited=meanwhile",
+					"--agent", c.n(1).host.addr, "--key-file", c.clusterKey()).Run()
+			}
+			chat.awaitTitle(say.Of(awa.DiskReadOnly).Headline(sick.name))
+			if !sick.process.Alive() {
+				t.Error("the agent has ended")
+			}
+		})
+	}
+}
+
 // newImage makes a small file system in a file.
 func newImage(t *testing.T, kind string) string {
 	t.Helper()
@@ -106,12 +161,12 @@ func newImage(t *testing.T, kind string) string {
 	return image
 }
 
-// startInstalled starts a first agent with the default data directory, so that it looks at all file systems. It gets a
+// startInstalled starts an agent with the default data directory, so that it looks at all file systems. It gets a
 // /var/lib of its own, with an image mounted at dir, and ignores the volumes of this computer.
-func (a *agent) startInstalled(image, dir string) {
+func (a *agent) startInstalled(image, dir, join string) {
 	a.c.t.Helper()
 	const script = `mount -t tmpfs tmpfs /var/lib; mkdir "$DIR"; mount -o loop "$IMAGE" "$DIR"; exec "$@"`
-	cmd := a.host.command("sh", "-ec", script, "sh", program.Path("awa-agent"), "run", "--first", "--my-name", a.name,
+	cmd := a.host.command("sh", "-ec", script, "sh", program.Path("awa-agent"), "run", join, "--my-name", a.name,
 		"--my-host", a.at, "--key-file", a.key, "--log-format", "json", "--ignore-mounts", "/,/*,/var/*,/var/log/*")
 	cmd.Env = append(cmd.Env, "IMAGE="+image, "DIR="+dir)
 	a.startCommand(cmd)

@@ -97,6 +97,7 @@ func TestUser_protectedConfiguration(t *testing.T) {
 	rig.Must(t, "sh", "-c", "PATH=/etc/bin:$PATH; umask 077; "+advice)
 	rig.WantText(t, by("root", "awa-agent doctor"), "!All users can read", "!needs")
 	rig.WantText(t, by("daemon", "check_awa"), "exit 0")
+	rig.WantText(t, by("daemon", "awa-agent doctor"), `was\s+not\s+checked`, "The agent n1 answers")
 
 	// The published address follows the configuration, and gives way to a check.json.
 	moved := testaid.FreeAddr(t)

@@ -98,15 +98,15 @@ func setUpJumpHost(t *testing.T) {
 	acceptAt(t, "10.0.0.2:22")
 }
 
-// TestWithoutRoot runs the README's commands as a user without root, and pastes what the programs advise.
+// TestWithoutRoot runs the guide's commands as a user without root, and pastes what the programs advise.
 func TestWithoutRoot(t *testing.T) {
 	if !rig.OwnHost(t) {
 		return
 	}
 	setUpJumpHost(t)
-	readme, err := manual.ReadDocument("../../README.md")
+	guide, err := manual.ReadDocument("../../docs/install.md")
 	testaid.NoError(t, err)
-	steps := readme.CodeOf("Try it on your own servers")
+	steps := guide.CodeOf("Without root")
 	rig.WantText(t, asGuest(t, "bin/awa-agent init"), "run: bin/awa-agent init --here\nexit 2$")
 	rig.WantText(t, asGuest(t, "bin/awa-agent join web1 -"), "needs root", "!--here", "exit 2$")
 	rig.WantText(t, asGuest(t, "AWA_AGENT=10.0.0.1 bin/awa-agent init --here"), "run unset AWA_AGENT\nexit 2$")

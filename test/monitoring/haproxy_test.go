@@ -62,7 +62,7 @@ frontend all
 		"?node=web1":          "AWA OK - web1 online, ",
 		"?node=WEB1&node=db1": "AWA OK - 2 nodes online",
 		"?exclude=db*":        "AWA OK - 2 nodes online",
-		"?w=2:&c=5:":          "503 AWA CRITICAL - 0 offline, outside the range 5: (3 nodes online)",
+		"?w=2:&c=5:":          "503 AWA CRITICAL - 0 nodes are offline, but your threshold 5: requires more (3 nodes online)",
 		"?node=nobody":        "503 AWA UNKNOWN - nobody is not on the node list of web1: ",
 		"?critical=ten":       `400 {"error":"critical: \"ten\" is not a range`,
 		"?nodes=web1":         `400 {"error":"\"nodes\" is not a parameter: use one of these check_awa flags`,

@@ -123,7 +123,7 @@ func TestIcinga_hosts(t *testing.T) {
 	edit(t, icingaConf+"/conf.d/app.conf", `false`, `false, enable_service_checks = false`) // only forced checks run
 	i := runIcinga(t, "web2")
 	h := newHostsScript(t, s, "icinga2", icingaConf+"/conf.d/awa-hosts.conf", `kill -HUP $(cat /run/icinga2/icinga2.pid)`)
-	byHand := rig.Documents(t)["docs/reference/generated-hosts.md"].CodeOf("Hosts without systemd")[0]
+	byHand := rig.Documents(t)["docs/reference/hosts.md"].CodeOf("Hosts without systemd")[0]
 	rig.Must(t, "sh", "-ec", "umask 077\nPATH=/usr/local/bin:$PATH\n"+byHand)
 	rig.WantText(t, rig.FileText(t, h.file), `object Host "web1"`)
 	db1 := h.join("generic-host")

@@ -22,7 +22,7 @@ import (
 // telegrafInterval is Telegraf's default interval, which the queries assume.
 const telegrafInterval = 10 * time.Second
 
-// The queries of the guide and then the reference, in their order.
+// The queries of the guide, in their order.
 const (
 	queryPercent = iota
 	queryPercentOfOne
@@ -38,12 +38,12 @@ const (
 
 func guideQueries(t *testing.T) (queries []string) {
 	t.Helper()
-	pages := rig.FileText(t, "../../docs/telegraf.md") + rig.FileText(t, "../../docs/reference/influxdb.md")
-	for _, found := range regexp.MustCompile("(?s)```sql\n(.*?)\n```").FindAllStringSubmatch(pages, -1) {
+	guide := rig.FileText(t, "../../docs/telegraf.md")
+	for _, found := range regexp.MustCompile("(?s)```sql\n(.*?)\n```").FindAllStringSubmatch(guide, -1) {
 		queries = append(queries, found[1])
 	}
 	if len(queries) != queryCount {
-		t.Fatalf("the documents have %d queries, want %d", len(queries), queryCount)
+		t.Fatalf("the guide has %d queries, want %d", len(queries), queryCount)
 	}
 	return queries
 }

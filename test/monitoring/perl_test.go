@@ -245,7 +245,7 @@ func TestPerl_perfdata(t *testing.T) {
 	add := func(write func(io.Writer, report.Result) error, result report.Result, values []perfValue) {
 		var b bytes.Buffer
 		testaid.NoError(t, write(&b, result))
-		_, perf, _ := strings.Cut(strings.TrimSpace(b.String()), " | ")
+		_, perf, _ := strings.Cut(strings.TrimSpace(b.String()), " |")
 		questions = append(questions, perlQuestion{Perfdata: &perf})
 		meant = append(meant, values)
 	}

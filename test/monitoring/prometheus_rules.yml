@@ -206,6 +206,8 @@ tests:
       - {series: 'awa_health{instance="web2", awa_cluster="c", node="db1", code="DISK_READONLY"}', values: '1x120'}
       - {series: 'awa_health{instance="web1", awa_cluster="c", node="db1", code="FILESYSTEM_FAILED"}', values: '1x120'}
       - {series: 'awa_health{instance="web2", awa_cluster="c", node="db1", code="FILESYSTEM_FAILED"}', values: '1x120'}
+      - {series: 'awa_health{instance="web1", awa_cluster="c", node="db1", code="FILESYSTEM_ERROR"}', values: '1x120'}
+      - {series: 'awa_health{instance="web2", awa_cluster="c", node="db1", code="FILESYSTEM_ERROR"}', values: '1x120'}
       - {series: 'awa_health{instance="web1", awa_cluster="c", node="db1", code="FILESYSTEM_FULL"}', values: '1x120'}
       - {series: 'awa_health{instance="web2", awa_cluster="c", node="db1", code="FILESYSTEM_FULL"}', values: '1x120'}
       - {series: 'awa_health{instance="web1", awa_cluster="c", node="db1", code="NOT_REACHED"}', values: '1x120'}
@@ -228,6 +230,7 @@ tests:
           - {labels: 'ALERTS{alertname="AwaDiskFull", alertstate="firing", severity="critical", code="DISK_FULL", awa_cluster="c", node="db1"}', value: 1}
           - {labels: 'ALERTS{alertname="AwaDiskReadonly", alertstate="firing", severity="critical", code="DISK_READONLY", awa_cluster="c", node="db1"}', value: 1}
           - {labels: 'ALERTS{alertname="AwaFilesystemFailed", alertstate="firing", severity="critical", code="FILESYSTEM_FAILED", awa_cluster="c", node="db1"}', value: 1}
+          - {labels: 'ALERTS{alertname="AwaFilesystemError", alertstate="firing", severity="warning", code="FILESYSTEM_ERROR", awa_cluster="c", node="db1"}', value: 1}
           - {labels: 'ALERTS{alertname="AwaFilesystemFull", alertstate="firing", severity="warning", code="FILESYSTEM_FULL", awa_cluster="c", node="db1"}', value: 1}
           - {labels: 'ALERTS{alertname="AwaNotReached", alertstate="firing", severity="warning", code="NOT_REACHED", awa_cluster="c", node="db1"}', value: 1}
           - {labels: 'ALERTS{alertname="AwaUnlisted", alertstate="firing", severity="warning", code="UNLISTED", awa_cluster="c", node="db1"}', value: 1}

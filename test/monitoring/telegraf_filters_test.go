@@ -25,7 +25,7 @@ func TestTelegraf_storesEveryMeasurement(t *testing.T) {
 	a.SetConfig(`{"checks": {"fine": "true"}, "misspelled": 1}`) // for awa_check and awa_health
 	a.Signal(syscall.SIGHUP)
 	want := map[string]int{}
-	reference := rig.FileText(t, "../../docs/reference/outputs.md")
+	reference := rig.FileText(t, "../../docs/reference/fields.md")
 	for _, found := range regexp.MustCompile("(?m)^### `(awa_\\w+)`$").FindAllStringSubmatch(reference, -1) {
 		want[found[1]] = 1
 	}

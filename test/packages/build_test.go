@@ -104,7 +104,7 @@ func TestBuild_version(t *testing.T) {
 		t.Logf("%s is a release", version)
 	}
 	for _, order := range [][2]string{
-		{"0.0.9-1", version}, {version, newVersion + "-1"},
+		{"0.1.0-1", version}, {version, newVersion + "-1"},
 		{release + "~git20200101000000.fffffff-1", release + "~git20200101000001.0000000-1"}, {release +
 			"~git20200101000000.fffffff-1", release + "-1"},
 	} {

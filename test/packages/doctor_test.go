@@ -37,7 +37,7 @@ type breakage struct {
 const shellPrelude = `set -e
 K=/etc/are-we-alive/cluster.key C=/etc/are-we-alive/cluster_info.json D=/var/lib/are-we-alive N=/usr/local/bin/notify
 restart() { systemctl restart awa-agent 2>/dev/null || true; }
-usual() { echo '{"join": ["web1"]}' >$C; }
+usual() { echo '{"join": ["web1"]}' >$C; chmod 644 $C; } # so that a user's doctor sees the file's faults too
 found() { usual; restart; awa-agent node set web2 --host web2 --port 25483; }
 setting() { sed -i "s|^{|{$1, |" $C; }
 useCopy() { usual; setting '"on_event": "/usr/local/lib/are-we-alive/notify"'; }
@@ -153,8 +153,9 @@ var breakages = []breakage{
 web1: kill -STOP $(pid)`, person: `usual; script '#!/bin/sh\n'`},
 }
 
-// varyingValues matches the values that vary between runs, by the text before them: pids, disk space and versions.
-var varyingValues = regexp.MustCompile(`(systemctl status |kill |pid |is full \(|version 9+, and )[\d.]+( kB| bytes)?`)
+// varyingValues matches the values that vary between runs, by the text before them: ids, disk space and versions.
+var varyingValues = regexp.MustCompile(
+	`(systemctl status |kill |chgrp |pid |is full \(|version 9+, and )[\d.]+( kB| bytes)?`)
 
 // clinic is a group of servers that the test breaks on purpose.
 type clinic struct {

@@ -41,7 +41,7 @@ func TestDebian_ping(t *testing.T) {
 	})
 
 	m.write("/etc/systemd/system/awa-agent.service.d/override.conf",
-		codeOf(t, "docs/reference/security.md", "The capability for ping")[0])
+		codeOf(t, "docs/reference/keys.md", "The capability for ping")[0])
 	m.sh("systemctl daemon-reload; systemctl restart awa-agent")
 	m.awaitVerdicts("", notPinged)
 	m.pasteRemedy("awa-agent doctor", "Give the service CAP_NET_RAW")

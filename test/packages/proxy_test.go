@@ -34,7 +34,7 @@ while ($c = $s->accept) {
 		echo 'BasicAuth ops geheim' >>/etc/tinyproxy/tinyproxy.conf
 		systemctl daemon-reload && systemctl restart tinyproxy && awa-agent init`)
 	const shell = "export http_proxy=http://ops:geheim@127.0.0.1:8888\n"
-	const add = shell + "awa-agent notify add generic+http://chat.example:8080/geheim"
+	const add = shell + "awa-agent notify add --local generic+http://chat.example:8080/geheim"
 	const config = "cat /etc/are-we-alive/cluster_info.json; stat -c '%U:%G %a' /etc/are-we-alive/cluster_info.json"
 	step := strings.TrimSpace(codeOf(t, "docs/reference/services.md", "Proxy")[0])
 

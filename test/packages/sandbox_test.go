@@ -102,7 +102,7 @@ func TestDebian_sandbox(t *testing.T) {
 	m.awaitChecks(needsRoot, awa.CheckOK)
 	m.sh("awa-agent doctor")
 
-	// The stricter sandbox of security.md hides the full /home.
+	// The stricter sandbox of keys.md hides the full /home.
 	m.sh("rm " + dropIns + "/*")
 	m.addDropIn("The sandbox")
 	home := map[string]string{"home": healthy["home"]}
@@ -112,7 +112,7 @@ func TestDebian_sandbox(t *testing.T) {
 	m.awaitChecks(home, awa.CheckCritical)
 }
 
-// The service starts on a server that disables user namespaces, also with the drop-ins of security.md.
+// The service starts on a server that disables user namespaces, also with the drop-ins of keys.md.
 func TestDebian_withoutUserNamespaces(t *testing.T) {
 	t.Parallel()
 	m := &machine{t: t, name: "web1", dir: copyTree(t, "web1"), flags: []string{"--private-users=pick"}}
@@ -142,11 +142,11 @@ func TestDebian_withoutUserNamespaces(t *testing.T) {
 
 const dropIns = "/etc/systemd/system/awa-agent.service.d"
 
-// addDropIn restarts the service with the drop-in from a section of security.md.
+// addDropIn restarts the service with the drop-in from a section of keys.md.
 func (m *machine) addDropIn(section string) {
 	m.t.Helper()
 	const script = `mkdir -p $0; printf '%s\n' "$1" >>$0/override.conf; systemctl daemon-reload; systemctl restart awa-agent`
-	m.must("sh", "-ec", script, dropIns, codeOf(m.t, "docs/reference/security.md", section)[0])
+	m.must("sh", "-ec", script, dropIns, codeOf(m.t, "docs/reference/keys.md", section)[0])
 }
 
 // setChecks replaces the agent's checks with shell commands, by name, without restarting it.

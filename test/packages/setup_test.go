@@ -76,7 +76,8 @@ func TestDebian_setUp(t *testing.T) {
 	before := state()
 	for _, m := range all {
 		wantText(t, "the files of "+m.name, m.sh("stat -c '%n %U:%G %a' /etc/are-we-alive/*"),
-			"cluster.key _awa-agent:_awa-agent 600\n", "cluster_info.json root:root 644\n")
+			"cluster.key _awa-agent:_awa-agent 600\n", "cluster_info.json root:_awa-agent 640\n",
+			"address root:root 644\n")
 	}
 	s.run(web1, "awa-agent init")
 	for _, line := range []string{"join web1 " + token, "join", "join web1", "join web1 -", "join http://web1 " + token,

@@ -104,7 +104,7 @@ func (s *site) chatNews(m chatMessage) (news []string) {
 // advice matches a line such as "On web1, run journalctl".
 var advice = regexp.MustCompile(`(?m)^On .*`)
 
-// furtherHeadline matches the start of a further problem in an alarm, such as "Disk of web1 is full: ".
+// furtherHeadline matches the start of a further problem in an alarm, such as "Disk on web1 is full: ".
 var furtherHeadline = regexp.MustCompile(`\n[^:\n]+: `)
 
 // scriptNews returns "NODE DOWN" or "NODE UP" if a line of Nagios's command file changes the state of a host.

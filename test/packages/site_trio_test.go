@@ -101,8 +101,7 @@ func (r *trio) setUp() {
 	r.configureChat()
 	r.agents[0].addDatabase()
 	r.agents[0].do("awa-agent node add printer " + r.addresses["printer"] + " --ping")
-	// The release's advice has created check.json, and the guide says to edit an existing one.
-	r.icinga.do(`sed -i 's/"127.0.0.1"/"web1", "web2", "web3"/' /etc/are-we-alive/check.json`)
+	r.icinga.do(`(umask 022; set -C; echo '{"agents": ["web1", "web2", "web3"]}' >/etc/are-we-alive/check.json)`)
 	r.icinga.do(codeOf(r.t, "docs/icinga-and-nagios.md", "Hosts from the node list")[0])
 }
 
@@ -211,7 +210,7 @@ func (r *trio) silenceAsAdvised(alarm string) {
 // compareSilence returns an error unless a text says that the RAID check of web2 is silenced.
 func compareSilence(text string) error {
 	const end = "<end>"
-	raid := diagnosis.Silenced{Silence: awa.Silence{Code: awa.CheckResult{Name: "raid"}.Code()}, Node: "web2"}
+	raid := diagnosis.Silenced{Code: awa.CheckResult{Name: "raid"}.Code(), Node: "web2"}
 	sentences := diagnosis.SilenceSentences([]diagnosis.Silenced{raid}, func(time.Time) string { return end })
 	if want, _, _ := strings.Cut(sentences[0], end); !strings.Contains(text, want) {
 		return fmt.Errorf("got %q, want %q in it", text, want)

@@ -128,7 +128,7 @@ func terminalPage(screen string) string {
 		if next == nil {
 			return b.String() + "</pre>"
 		}
-		for _, code := range strings.Split(screen[at+next[2]:at+next[3]], ";") {
+		for code := range strings.SplitSeq(screen[at+next[2]:at+next[3]], ";") {
 			switch {
 			case code == "0" || code == "":
 				color, bold, reverse = "", "", ""

@@ -66,7 +66,7 @@ var showcaseChecks = map[string]map[string]string{
 func startShowcase(t *testing.T) *rig.Agent {
 	t.Helper()
 	c := newShowcase(t)
-	for _, name := range strings.Fields("web1 web2 app1 app2 cache1 db1 db2 mail1") {
+	for name := range strings.FieldsSeq("web1 web2 app1 app2 cache1 db1 db2 mail1") {
 		c.add(name, "--cluster-name", "prod-eu", "--checks", checksPrinting(t, showcaseChecks[name]))
 	}
 	web1 := c.agents[0]

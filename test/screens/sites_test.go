@@ -16,7 +16,6 @@ import (
 	"are-we-alive/agent/server"
 	"are-we-alive/agent/web"
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/diagnosis"
 	"are-we-alive/pkg/report"
 	"are-we-alive/test/support/rig"
 	"are-we-alive/test/support/testaid"
@@ -32,7 +31,7 @@ func TestPage_sites(t *testing.T) {
 		s := newThreeSites(agents, "lossy")
 		nodes := s.status.Nodes
 		nodes[0].Node.Labels = nil
-		nodes[3].Node.Labels[diagnosis.SiteLabel] = strings.Repeat(evil, 3)
+		nodes[3].Node.Labels[awa.SiteLabel] = strings.Repeat(evil, 3)
 		nodes[1].BrokenPaths = []awa.BrokenPath{{Peer: nodes[4].Node.Name}}
 		address := s.savePage(t)
 		files = append(files, strings.TrimPrefix(address, "file://"))
@@ -89,14 +88,14 @@ func newNamedSites(agents int, fault string, name func(i int) string) *threeSite
 	for i := range agents {
 		nodes = append(nodes, awa.Node{ID: uint64(i + 1), UID: fmt.Sprintf("%032x", i+1), Port: awa.DefaultPort,
 			Name: name(i), Host: fmt.Sprint("127.10.1.", i+1),
-			Labels: map[string]string{diagnosis.SiteLabel: siteOfAgent(i)}})
+			Labels: map[string]string{awa.SiteLabel: siteOfAgent(i)}})
 	}
 	asked := nodes[0].Name
 	now := time.Now()
 	s := &threeSites{status: awa.ClusterStatus{ClusterName: "prod", Agent: asked, Leader: asked, Voters: []string{asked},
 		SweptAt: now}}
 	for _, n := range nodes {
-		status := awa.NodeStatus{Node: n, Verdict: awa.Online, Since: now.Add(-time.Hour), Vitals: awa.Vitals{Loss: &awa.Loss{}},
+		status := awa.NodeStatus{Node: n, Verdict: awa.Online, Since: now.Add(-time.Hour), Loss: &awa.Loss{},
 			Self: &awa.Self{UID: n.UID, Name: n.Name, Sees: []uint64{}}}
 		var paths []awa.Path
 		for _, peer := range nodes {
@@ -116,7 +115,7 @@ func newNamedSites(agents int, fault string, name func(i int) string) *threeSite
 }
 
 func pathBetween(from, to awa.Node, fault string) awa.Path {
-	a, b := diagnosis.SiteOf(&from), diagnosis.SiteOf(&to)
+	a, b := awa.SiteOf(&from), awa.SiteOf(&to)
 	line := min(a, b) + "-" + max(a, b)
 	milliseconds := map[string]time.Duration{"ams-fra": 8, "ams-nyc": 76, "fra-nyc": 81}[line]
 	spread := (from.ID + to.ID) % 5
