@@ -31,6 +31,7 @@ func recordOf(agent uint64, texts ...string) awa.Record {
 		'f': {State: awa.RecordedFlapping, Down: 0.5}, 'F': {State: awa.RecordedFlapping, Down: 0.75},
 		'5': {State: awa.RecordedUnplanned, Why: "503"}, 'n': {State: awa.RecordedUnplanned, Why: "no answer"},
 		'l': {State: awa.RecordedUnplanned, Why: "no answer", OwnLine: true}, 'r': {State: awa.RecordedPlanned, Why: "reboot"},
+		',': {State: awa.RecordedUp, Failing: true}, 'C': {State: awa.RecordedCutOff, HadLine: true},
 	}
 	record := awa.Record{AgentID: agent}
 	for i, text := range texts {
@@ -55,6 +56,8 @@ func TestRecords_Availability(t *testing.T) {
 		"only its own agent saw it": {[][]string{{".xc."}, {"    "}}, minutes{2, 0, 1, 0}},
 		"one heard the goodbye":     {[][]string{{". ."}, {".p.", "...", "..."}, {".x.", "...", "..."}}, minutes{2, 1, 0, 0}},
 		"one was behind a cut":      {[][]string{{"ccc"}, {"...", "...", ".x."}, {".x.", ".x.", "..."}}, minutes{3, 0, 0, 0}},
+		"it had a line":             {[][]string{{".CC."}, {".x ."}, {".x ."}}, minutes{4, 0, 0, 0}},
+		"it had no line":            {[][]string{{".cc."}, {".x ."}, {".x ."}}, minutes{2, 0, 1, 0}},
 		"one has a late clock": {[][]string{{". .."}, {"..x.", "....", "...."}, {".x..", "....", "...."}},
 			minutes{3, 0, 1, 0}},
 		"a device between two clocks": {[][]string{nil, {"..x..", ".....", "....."}, {".x.xx", ".....", "....."}},
@@ -80,6 +83,29 @@ func TestRecords_Availability(t *testing.T) {
 				t.Errorf("got %+v, want %+v", got, c.want)
 			}
 		})
+	}
+}
+
+// An office loses its uplink, and its agents miss a website some seconds before they miss the cloud's agent.
+func TestRecords_cutIsNoticedLate(t *testing.T) {
+	const cloud = 2 // the index of its node
+	for _, late := range []time.Duration{0, 3 * time.Second, 25 * time.Second} {
+		var records availability.Records
+		records.Add(recordOf(3, "......", "......", ".CCC..", ".   ..", ".   ..", ".   .."))
+		for i, agent := range []uint64{4, 5, 6} {
+			record := recordOf(agent, ".xxx..", "......", ".xxx..", "......", "......", "......")
+			record.Nodes[0].Steps[1].At += int64(time.Duration(i) * time.Second)
+			record.Nodes[cloud].Steps[1].At += int64(late)
+			for n := range record.Nodes { // a record has a step only where the state changes
+				isSame := func(a, b awa.RecordStep) bool { return a.State == b.State }
+				record.Nodes[n].Steps = slices.CompactFunc(record.Nodes[n].Steps, isSame)
+			}
+			records.Add(record)
+		}
+		got := time.Duration(records.Availability([]awa.Node{{ID: 1}}, query)[0].Uptimes[0].Unplanned)
+		if want := max(0, late-15*time.Second); got > want {
+			t.Errorf("%v late: the website has %v of downtime, want at most %v", late, got, want)
+		}
 	}
 }
 

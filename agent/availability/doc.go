@@ -9,7 +9,9 @@
 //     by their detection times or a wrong clock, so the majority decides. In a tie, the node's own record decides, or
 //     without one, the observer with the most downtime.
 //  3. Without an observer, the node's own record counts.
+//  4. An agent that was cut off, but kept getting answers from outside of its subnets, was up whatever the observers say.
 //
+// A new node's downtime counts once any record has had it online. Some requests failed if any observer says so.
 // An outage is planned if any observer knew of the announcement. For a flapping node, the oldest agent's total counts.
 // An outage has the cause that the oldest observer gives, and may be the agents' own line if any observer says so.
 // Time that counts as up is also cut off if all who reached the node missed at least half of the running agents.

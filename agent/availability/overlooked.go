@@ -30,7 +30,7 @@ func (r *Records) doubtful(agents []awa.Node, q awa.RecordQuery) []awa.Node {
 	since := max(q.Since.UnixNano(), time.Now().Add(-events.MaxAge).UnixNano())
 	until := min(q.Until.UnixNano(), time.Now().UnixNano())
 	for _, agent := range agents {
-		theirs, longestUnknown := r.outages(agent.ID, max(since, r.joined(agent.ID)), until)
+		theirs, longestUnknown := r.outages(agent.ID, max(since, r.lifeOf(agent.ID).joined), until)
 		outages = append(outages, theirs...)
 		isDoubtful[agent.ID] = longestUnknown > detection
 	}
@@ -72,16 +72,6 @@ func (r *Records) outages(id uint64, since, until int64) (all []outage, longestU
 		knownUntil = max(s.to, since)
 	}
 	return all, max(longestUnknown, time.Duration(until-knownUntil))
-}
-
-// joined returns when the first observer saw a node join, or 0 if none did.
-func (r *Records) joined(id uint64) (at int64) {
-	for _, w := range r.observers {
-		if n := w.nodes[id]; n != nil && n.Joined != 0 && (at == 0 || n.Joined < at) {
-			at = n.Joined
-		}
-	}
-	return at
 }
 
 // wasOverlooked reports whether an agent was watching at a time when not even two observers had it up. Then it can tell

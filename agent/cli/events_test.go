@@ -73,14 +73,14 @@ web1  23 h 59 min  2        -             23 h 59 min
 }
 
 func TestFigures_printNotes(t *testing.T) {
-	f := figures{Availability: awa.Availability{Records: []string{"mon", "acme1", "mail"}, Unanswered: []string{"files"},
-		Nodes: []awa.NodeAvailability{{Name: "acme1", Uptimes: []awa.Uptime{{CutOff: 1}}}}}}
+	f := figures{Records: []string{"mon", "acme1", "mail"}, Unanswered: []string{"files"},
+		Nodes: []awa.NodeAvailability{{Name: "acme1", Uptimes: []awa.Uptime{{CutOff: 1}}}}}
 	for isByLabel, want := range map[bool]string{false: "mon, acme1 and mail.", true: "acme1 and 2 other servers."} {
 		f.isByLabel = isByLabel
 		var out strings.Builder
 		testaid.NoError(t, f.printNotes(&out))
-		for _, part := range []string{"Cut off is time", "As recorded by " + want, "answer: files."} {
-			if !strings.Contains(out.String(), part) {
+		for _, part := range []string{"Cut off is time", "These figures come from the records of " + want, "answer: files."} {
+			if !strings.Contains(strings.Join(strings.Fields(out.String()), " "), part) {
 				t.Errorf("got\n%swant %q", &out, part)
 			}
 		}
@@ -341,5 +341,20 @@ func TestEventTable_repeatsItsHeaderIfAColumnMoves(t *testing.T) {
 	}
 	if got := out.String(); strings.Count(got, "When") != 2 || !strings.HasSuffix(got, "web1     offline\n") {
 		t.Errorf("got\n%swant 2 headers, and columns that don't shrink", got)
+	}
+}
+
+func TestParseTime_dateWithoutMidnight(t *testing.T) {
+	for zone, want := range map[string]string{
+		"America/Santiago": "2024-09-08T01:00:00-03:00", "Asia/Beirut": "2024-03-31T01:00:00+03:00",
+	} {
+		location, err := time.LoadLocation(zone)
+		if err != nil {
+			t.Fatal(err)
+		}
+		date := want[:len(time.DateOnly)]
+		if got, err := parseTime(date, time.Now().In(location)); err != nil || got.Format(time.RFC3339) != want {
+			t.Errorf("%s in %s is %v (%v), want %s", date, zone, got, err, want)
+		}
 	}
 }
