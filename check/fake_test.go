@@ -17,9 +17,17 @@ import (
 type fake struct {
 	agents map[string]func(context.Context) (awa.ClusterStatus, error)
 
-	mu    sync.Mutex
-	asked []time.Duration // the time of each call, relative to the first
-	start time.Time
+	mu       sync.Mutex
+	asked    []time.Duration // the time of each call, relative to the first
+	start    time.Time
+	lookedUp []string // the nodes of all calls of LookUp
+}
+
+func (f *fake) LookUp(_ context.Context, _ string, nodes ...string) error {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.lookedUp = append(f.lookedUp, nodes...)
+	return nil
 }
 
 func (f *fake) ClusterStatus(ctx context.Context, addr string, cached bool,

@@ -22,7 +22,7 @@ type historian struct {
 func newHistorian(err error) *historian {
 	st := cluster(3, 2)
 	st.Nodes[2].Checks = []awa.CheckResult{{Name: "load", State: awa.CheckOK, Text: "LOAD OK"}}
-	return &historian{fake: fake{agents: map[string]agent{"a:25483": answerAfter(0, st)}}, err: err}
+	return &historian{agents: map[string]agent{"a:25483": answerAfter(0, st)}, err: err}
 }
 
 func (h *historian) NodeHistory(ctx context.Context, _, node string, _ int) (awa.NodeHistory, error) {
