@@ -93,7 +93,7 @@ func pass(seconds time.Duration) {
 func expectRuns(t *testing.T, runs *testaid.Log, name, want string) {
 	t.Helper()
 	var got []string
-	for _, run := range strings.Fields(runs.String()) {
+	for run := range strings.FieldsSeq(runs.String()) {
 		if second, ok := strings.CutPrefix(run, name); ok {
 			got = append(got, second)
 		}

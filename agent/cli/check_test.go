@@ -37,7 +37,7 @@ func TestCheckAdd(t *testing.T) {
 			`{"command": "echo /et*", "interval": "5m", "timeout": "2s", "attempts": 1}`, "ok: /etc"},
 		"arguments": {[]string{"--", "echo", "/et*", "--timeout", "", "--", "-h", "https://u:p@a.example/?b&c"},
 			`{"args": ["echo", "/et*", "--timeout", "", "--", "-h", "https://u:p@a.example/?b&c"]}`,
-			"ok: /et* --timeout  -- -h https://u:p@a.example/?b&c"},
+			"ok: /et* --timeout  -- -h https://…@a.example/?…"},
 		"days": {[]string{"true", "--interval", "1d", "--timeout", "0d24h"},
 			`{"command": "true", "interval": "24h", "timeout": "24h"}`, "ok"},
 		"it fails": {[]string{"sh -c 'echo full; exit 2'"}, `"sh -c 'echo full; exit 2'"`, "critical: full"},
@@ -128,7 +128,7 @@ func TestCheckAdd_hidesTheFile(t *testing.T) {
 func TestCheckAdd_noteOnSubstitution(t *testing.T) {
 	dir, _ := stoppedServer(t, "")
 	for line, want := range map[string]bool{
-		`test "$(hostname)" != web2`:    true,
+		`expr "$(hostname)" != web2`:    true,
 		`echo $(hostname)`:              true,
 		"echo `hostname`":               true,
 		"echo \"`hostname`\"":           true,
@@ -148,11 +148,13 @@ func TestCheckAdd_noteOnSubstitution(t *testing.T) {
 
 func TestCheckAdd_refusesToFindItsOwnShell(t *testing.T) {
 	testaid.Tool(t, "pgrep")
-	const command = `use pgrep -f "[w]orker"`
+	const command = `use pgrep -f "[w]orker"` + "\n"
 	for line, remedy := range map[string]string{ // commas separate the arguments
 		"--,timeout,5,pgrep,-f,worker":            command,
 		"sh -c 'timeout 5 pgrep -f worker'":       command,
 		"--,timeout,5,pgrep,-f,worker|queue":      "use a pattern",
+		"--,sh,-c,[ $(ps ax|grep -c x) -gt 1 ]":   "lower it by 1",
+		`test -n "$(pgrep -f worker)"`:            "no shell expands",
 		"--,timeout,5,pgrep,-f,[w]orker":          "",
 		"--,timeout,5,pgrep,-u,4242,-f,worker":    "",
 		"--,sh,-c,pgrep -f worker || echo worker": "",

@@ -42,7 +42,7 @@ func TestDebian_checks(t *testing.T) {
 			return nil
 		})
 	}
-	for _, step := range codeOf(t, "README.md", "Try it on your own servers") {
+	for _, step := range codeOf(t, "docs/install.md", "Without root") {
 		first.follow(step, "bin/", "", " --here", "")
 	}
 	await(time.Minute, "OK - 3 nodes online |")
