@@ -22,7 +22,7 @@ var mktempDir = regexp.MustCompile(`/tmp\.([[:alnum:]]{6}|[[:alnum:]]{8}|[[:alnu
 type importFile struct {
 	Server string `json:"server,omitempty"` // host name
 	Path   string `json:"path,omitempty"`   // absolute, without symlinks
-	Typed  string `json:"typed,omitempty"`  // absolute, with its symlinks; "" from ed740e50
+	Typed  string `json:"typed,omitempty"`  // absolute, with its symlinks; "" in record format 2
 	// Tail is the end of Path that a copy of the file would have too: the path within its checkout, or otherwise its
 	// directory and its name.
 	Tail string `json:"tail,omitempty"`

@@ -20,7 +20,7 @@ func (f *sourceFinder) addSourcesOfGroups(listed []inventory.Server, nodes []awa
 	for _, n := range nodes {
 		for name, file := range recordOf(n).Files {
 			if f.known[name] == nil {
-				f.known[name] = &knownSource{importSource: importSource{name: name, file: file}, hasOnlyGroups: true}
+				f.known[name] = &knownSource{name: name, file: file, hasOnlyGroups: true}
 			}
 			switch source := f.known[name]; {
 			case !source.hasOnlyGroups:

@@ -55,7 +55,7 @@ func (k *knownSource) isHalfListed() bool { return k.same >= k.lost() }
 // Shared servers alone never join two files, because production and staging may share their gateways.
 type sourceFinder struct {
 	file     importFile
-	baseName string // as typed; all that bbdfedb recorded
+	baseName string // as typed; all that record format 1 has
 	prune    bool
 	known    map[string]*knownSource // by name
 	unlisted int                     // servers of the list that are not nodes yet
@@ -85,7 +85,7 @@ func newSourceFinder(name string, prune bool, servers []inventory.Server, nodes 
 func (f *sourceFinder) count(n awa.Node, host string) {
 	name := n.Imported()
 	if f.known[name] == nil {
-		f.known[name] = &knownSource{importSource: importSource{name: name}}
+		f.known[name] = &knownSource{name: name}
 	}
 	source := f.known[name]
 	if source.file == nil || source.file.Typed == "" {

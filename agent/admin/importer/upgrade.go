@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// Stored import records have two older formats. That of bbdfedb has no importRecord.File, only the base name of a file.
-// That of ed740e50 has no importFile.Typed, only the target of a symlink. This file finds the sources of such records,
+// Stored import records have two older formats. Format 1 has no importRecord.File, only the base name of a file.
+// Format 2 has no importFile.Typed, only the target of a symlink. This file finds the sources of such records,
 // until an import has completed them.
 
 // inherits reports whether the list continues k, a source with an incomplete record, with all of its nodes.
@@ -20,7 +20,7 @@ func (f *sourceFinder) inherits(k *knownSource) bool {
 	case len(k.missing) == 0:
 		return true
 	}
-	// The missing nodes may be those of another file. But a job that pruned with bbdfedb has left none of those.
+	// The missing nodes may be those of another file. But a job that pruned with format 1 has left none of those.
 	return f.prune && k.isHalfListed() && !f.file.hasNeighbor()
 }
 
@@ -43,7 +43,7 @@ func (f *sourceFinder) mayHaveLinkedTo(k *knownSource) bool {
 	if belowLink := commonEnd(f.file.Typed, f.file.Path); belowLink != "" {
 		return strings.HasSuffix(k.file.Path, belowLink)
 	}
-	// ed740e50 named the first target after the symlink, and later ones after their directory and name.
+	// Format 2 names the first target after the symlink, and later ones after their directory and name.
 	isLaterTarget := strings.Contains(k.name, "/") && path.Dir(k.file.Path) == path.Dir(f.file.Path)
 	return k.name == f.baseName || isLaterTarget
 }

@@ -44,7 +44,7 @@ func TestRead_unknownHeaderCanBeSkipped(t *testing.T) {
 }
 
 func TestKnownTitles(t *testing.T) {
-	for _, title := range strings.Split(knownTitles, `"`) {
+	for title := range strings.SplitSeq(knownTitles, `"`) {
 		if meaning, _ := columnOf(title); meaning == "" && !strings.ContainsAny(title, " ,") && title != "" {
 			t.Errorf("the advice names %q, which is not a known title", title)
 		}
