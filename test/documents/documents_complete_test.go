@@ -32,14 +32,14 @@ func TestDocuments_noCommitHashes(t *testing.T) {
 		}
 		for _, word := range hash.FindAllString(text, -1) {
 			if strings.ContainsAny(word, "abcdef") { // not a number
-				t.Errorf("%s names the commit %s: name a sign that the user can see, as docs/reference/upgrades.md does", file, word)
+				t.Errorf("%s names the commit %s: name a version", file, word)
 			}
 		}
 	}
 }
 
 // TestDocuments_causes checks that docs/reference/causes.md has a row for every cause of the diagnosis, and for no
-// other. Health codes have their own page.
+// other. Health codes have their own sections.
 func TestDocuments_causes(t *testing.T) {
 	t.Parallel()
 	known := diagnosis.Causes()

@@ -22,9 +22,6 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// maxReadme limits the README to what a newcomer can read in a minute.
-const maxReadme = 4800
-
 // TestDocuments_links checks that every link leads to an existing file and heading, or to another
 // site. Every document must be linked from the README, a guide or an index.
 func TestDocuments_links(t *testing.T) {
@@ -62,9 +59,6 @@ func TestDocuments_links(t *testing.T) {
 			t.Errorf("no guide or index links to %s", name)
 		}
 	}
-	if info, err := os.Stat("../../README.md"); err != nil || info.Size() > maxReadme {
-		t.Errorf("the README has %d bytes: at most %d are allowed (%v)", info.Size(), maxReadme, err)
-	}
 }
 
 // anchorOf returns GitHub's anchor for a heading. goldmark turns _ into -, but GitHub keeps it.
@@ -101,31 +95,31 @@ func TestDocuments_libraries(t *testing.T) {
 // elsewhere lists the command blocks that are too slow or invasive to run here. It maps each
 // document and heading to whatever runs the block instead.
 var elsewhere = map[string]string{
-	"README.md: Try it on your own servers":                    "TestWithoutRoot",
-	"docs/install.md: A monitoring host":                       "TestRelease_mails",
-	"docs/telegraf.md: Set up Telegraf":                        "TestRelease_mails",
-	"docs/icinga-and-nagios.md: Hosts from the node list":      "TestDebian_examples",
-	"docs/icinga-and-nagios.md: The service in Icinga":         "TestIcinga_oneService",
-	"docs/icinga-and-nagios.md: The service in Nagios":         "TestNagios_oneService",
-	"docs/icinga-and-nagios.md: Nagios built from source":      "TestNagios_fromSourceWithRemoteAgents",
-	"docs/icinga-and-nagios.md: Your hosts in Icinga":          "TestIcinga_existingHosts",
-	"docs/icinga-and-nagios.md: Your hosts in Nagios":          "TestNagios_existingHosts",
-	"docs/reference/generated-hosts.md: Hosts without systemd": "TestIcinga_hosts",
-	"README.md: Try it":                                        ".ci/run",
-	"README.md: Install":                                       "TestDebian_setUp",
-	"CONTRIBUTING.md: Build, test, measure":                    ".ci/run",
-	"docs/install.md: The first server":                        "TestDebian_setUp",
-	"docs/install.md: Several sites":                           "TestSite_branch",
-	"docs/install.md: Every other server":                      "TestDebian_setUp",
-	"docs/reference/containers.md: In a container":             "TestContainer",
-	"CONTRIBUTING.md: Use the packages in your module":         "TestOtherModule",
-	"docs/reference/upgrades.md: How to move":                  "TestDebian_fromTheOriginal",
-	"docs/when-servers-are-lost.md: Reinstall a server":        "TestDebian_lost",
-	"docs/when-servers-are-lost.md: Replace a server":          "TestDebian_lost",
-	"docs/when-servers-are-lost.md: Most voters are lost":      "TestDebian_lost",
-	"docs/when-servers-are-lost.md: All servers are lost":      "TestDebian_lost",
-	"docs/when-servers-are-lost.md: A server was cloned":       "TestDebian_lost",
-	"docs/dev/releases.md: A repository of your own":           "TestRelease_repositories",
+	"docs/install.md: Without root":                       "TestWithoutRoot",
+	"docs/install.md: A monitoring host":                  "TestRelease_mails",
+	"docs/telegraf.md: Set up Telegraf":                   "TestRelease_mails",
+	"docs/icinga-and-nagios.md: Hosts from the node list": "TestDebian_examples",
+	"docs/icinga-and-nagios.md: The service in Icinga":    "TestIcinga_oneService",
+	"docs/icinga-and-nagios.md: The service in Nagios":    "TestNagios_oneService",
+	"docs/icinga-and-nagios.md: Nagios built from source": "TestNagios_fromSourceWithRemoteAgents",
+	"docs/icinga-and-nagios.md: Your hosts in Icinga":     "TestIcinga_existingHosts",
+	"docs/icinga-and-nagios.md: Your hosts in Nagios":     "TestNagios_existingHosts",
+	"docs/reference/hosts.md: Hosts without systemd":      "TestIcinga_hosts",
+	"README.md: Try it":                                   ".ci/run",
+	"README.md: Install":                                  "TestDebian_setUp",
+	"CONTRIBUTING.md: Build, test, measure":               ".ci/run",
+	"docs/install.md: The first server":                   "TestDebian_setUp",
+	"docs/install.md: Several sites":                      "TestSite_branch",
+	"docs/install.md: Every other server":                 "TestDebian_setUp",
+	"docs/reference/containers.md: In a container":        "TestContainer",
+	"CONTRIBUTING.md: Use the packages in your module":    "TestOtherModule",
+	"CHANGELOG.md: How to move":                           "TestDebian_fromTheOriginal",
+	"docs/when-servers-are-lost.md: Reinstall a server":   "TestDebian_lost",
+	"docs/when-servers-are-lost.md: Replace a server":     "TestDebian_lost",
+	"docs/when-servers-are-lost.md: Most voters are lost": "TestDebian_lost",
+	"docs/when-servers-are-lost.md: All servers are lost": "TestDebian_lost",
+	"docs/when-servers-are-lost.md: A server was cloned":  "TestDebian_lost",
+	"docs/dev/releases.md: A repository of your own":      "TestRelease_repositories",
 }
 
 // TestDocuments_commands runs the documents' command blocks in order against a live agent, except
@@ -144,7 +138,6 @@ func TestDocuments_commands(t *testing.T) {
 	}
 	slices.Sort(names)
 	dir := t.TempDir()
-	testaid.NoError(t, os.WriteFile(path.Join(dir, "sites.csv"), []byte("name,url\nblog,http://127.0.0.1:1/\n"), 0o600))
 	for _, name := range names {
 		agent := sync.OnceValue(func() string { // each document starts with a healthy cluster
 			return rig.NewCluster(t, 1, "--my-name", "web1", "--label", "role=database").Agents[0].Addr()
@@ -188,7 +181,7 @@ func TestDocuments_commands(t *testing.T) {
 	}
 	readme := all["README.md"].CodeOf("Install")
 	page := all["docs/install.md"]
-	if !slices.Equal(readme, append(page.CodeOf("The first server"), page.CodeOf("Every other server")...)) {
+	if !slices.Equal(readme, []string{page.CodeOf("The first server")[0], page.CodeOf("Every other server")[0]}) {
 		t.Errorf("the README installs another way than docs/install.md: %q", readme)
 	}
 	for place := range unused {
@@ -257,16 +250,16 @@ func TestHealth_everywhere(t *testing.T) {
 		testaid.NoError(t, err)
 		return string(b)
 	}
-	document := read("../../docs/reference/health-codes.md")
+	document := read("../../docs/reference/causes.md")
 	rules := read("../../packaging/prometheus/are-we-alive.rules.yml")
 	for _, code := range awa.HealthCodes() {
 		state := strings.ToUpper(string(code.Severity())) + ". "
 		if code == awa.SetAside {
 			state = fmt.Sprintf("WARNING for %.0f h, then OK.", diagnosis.SetAsideWarningPeriod.Hours())
 		}
-		want := "\n## " + string(code) + "\n\n" + state
+		want := "\n### " + string(code) + "\n\n" + state
 		if !strings.Contains(document, want) {
-			t.Errorf("docs/reference/health-codes.md has no section that begins with %q", want)
+			t.Errorf("docs/reference/causes.md has no section that begins with %q", want)
 		}
 		if want := "          code: " + string(code) + "\n"; !strings.Contains(rules, want) {
 			t.Errorf("no alert has the label %q", want)

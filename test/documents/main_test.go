@@ -11,4 +11,4 @@ import (
 
 func TestMain(m *testing.M) { os.Exit(program.Main(m)) }
 
-var update = flag.Bool("update", false, "write the HTTP examples and the quoted alarms again")
+var update = flag.Bool("update", false, "write the sample outputs, the HTTP examples and the quoted alarms again")

@@ -152,7 +152,7 @@ func TestDebian_lost(t *testing.T) {
 // TestDebian_fromTheOriginal migrates two servers from the original program, following the documentation.
 func TestDebian_fromTheOriginal(t *testing.T) {
 	t.Parallel()
-	blocks := codeOf(t, "docs/reference/upgrades.md", "How to move")
+	blocks := codeOf(t, "CHANGELOG.md", "How to move")
 	if len(blocks) != 2 {
 		t.Fatalf("there are %d blocks of commands", len(blocks))
 	}
