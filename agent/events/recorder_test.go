@@ -179,3 +179,37 @@ func TestLoadActive_maintenanceWithoutEvent(t *testing.T) {
 		}
 	})
 }
+
+// Only an edit from before the agent's start gives a maintenance its time, which is rounded down to the second.
+func TestRecordEdits_startOfMaintenance(t *testing.T) {
+	for name, c := range map[string]struct {
+		edited, want time.Duration // since the full second in which the agent starts
+	}{
+		"missed before the start":    {-time.Second, -time.Second},
+		"in the second of the start": {700 * time.Millisecond, 800 * time.Millisecond},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				second := time.Now()
+				l, s := &list{List: awa.NewList()}, &fakeStore{}
+				l.edit(t, awa.Create, "ann", `"name":"n1"`)
+				log := events.New(s, time.Now, slog.New(slog.DiscardHandler))
+				recorder := events.NewRecorder(l, log)
+				<-time.After(500 * time.Millisecond)
+				recorder.Begin("n1")
+				<-time.After(300 * time.Millisecond)
+				l.edit(t, awa.Update, "ann", fmt.Sprintf(`"id":1,"name":"n1","maintenance":%q,"at":%q`,
+					second.Add(time.Hour).Format(time.RFC3339), second.Add(c.edited).Format(time.RFC3339)))
+				recorder.RecordEdits()
+
+				ctx, cancel := context.WithCancel(t.Context())
+				cancel()
+				testaid.NoError(t, log.Run(ctx))
+				last := s.all[len(s.all)-1]
+				if got := last.At.Sub(second); last.Kind != awa.EventMaintenance || got != c.want {
+					t.Errorf("the last event is %s at %v, want a maintenance at %v", last.Kind, got, c.want)
+				}
+			})
+		})
+	}
+}
