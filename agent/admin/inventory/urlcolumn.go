@@ -13,7 +13,7 @@ import (
 
 var (
 	// linkTitle matches the titles of columns whose URLs are about a server, and stay online when it dies.
-	linkTitle = regexp.MustCompile(`bmc|idrac|ipmi|kvm|console|manage|mgmt|` +
+	linkTitle = regexp.MustCompile(`bmc|idrac|ipmi|kvm|console|manage([^d]|$)|mgmt|` +
 		`document|wiki|runbook|ticket|comment|dashboard|grafana|cmdb|netbox`)
 	// shortLinkTitle is like linkTitle, for words that are also parts of others, such as "pilot" and "doctor".
 	shortLinkTitle = regexp.MustCompile(`(?i)(^|[^a-z])(ilom?|drac|oobm?|doc|note)s?(url|link|addr|[^a-z]|$)`)

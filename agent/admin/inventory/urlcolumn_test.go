@@ -10,6 +10,8 @@ import (
 func TestRead_onlyColumnOfURLs(t *testing.T) {
 	for text, want := range map[string]string{
 		"Name,Website\na,https://a.test/":                                 "a https://a.test/",
+		"Name,Managed Website\na,https://a.test/":                         "a https://a.test/",
+		"Name,URL/IP\nhomepage,http://a/\nhttp://b/,http://b/":            "homepage http://a/; http://b/",
 		"Websites\nhttps://a.test/":                                       "https://a.test/",
 		"Kd.-Nr.;Kunde;Webseite\n7;Acme;https://a.test/":                  "https://a.test/",
 		"名前,ウェブサイト\n店,https://a.test/":                                    "https://a.test/",
