@@ -207,6 +207,26 @@ func TestBadAnswers_ofANeighborAreNotShared(t *testing.T) {
 	})
 }
 
+// Reports take the time of the failures from the warning, and the websites at one address can be those of several customers.
+func TestBadAnswers_sharedWarningBeginsWithTheOwnFirstOne(t *testing.T) {
+	withWebsites(t, 8, 1, func(in *internet) {
+		joinAt := time.Now().Add(3 * time.Minute)
+		requests := map[string]int{}
+		in.change(func() {
+			in.answer = func(host string) int {
+				if host == "site0.test" || time.Now().After(joinAt) {
+					requests[host]++
+				}
+				return 500 * (requests[host] % 2)
+			}
+		})
+		results := in.sweepFor(5 * time.Minute)
+		if bad := results[1].Web.Bad; !isMixed(results[1]) || bad.First < joinAt.Unix() {
+			t.Errorf("got %+v, want a warning whose first bad answer is not before %d", bad, joinAt.Unix())
+		}
+	})
+}
+
 // chance is a website whose requests fail at random. Times count from the start of its trouble.
 type chance struct {
 	behavior int
