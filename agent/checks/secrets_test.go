@@ -12,6 +12,7 @@ func TestPublicText(t *testing.T) {
 		`https://geheim@git/a and redis://:ge@heim@db`:      `https://…@git/a and redis://…@db`,
 		`amqp://app:ge/he?i|m@mq/jobs`:                      `amqp://…@mq/jobs`,
 		`http://api?to=a@b&token=geheim`:                    `http://api?…`,
+		`no answer from api.example?token=geheim`:           `no answer from api.example?…`,
 		`http://api:80/?to=a@b&token=geheim`:                `http://api:80/?…`,
 		`http://a:geheim@api/?to=a@b&token=geheim`:          `http://…@api/?…`,
 		`GET /health?a=it's&token=geheim: refused`:          `GET /health?…: refused`,
