@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"math/rand/v2"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -69,6 +70,13 @@ web1  23 h 59 min  2        -             23 h 59 min
 `
 	if out.String() != want || strings.Index(want, "\n") > 80 {
 		t.Errorf("got\n%swant\n%s", &out, want)
+	}
+}
+
+func TestFigures_recorders_noneIsTheCustomers(t *testing.T) {
+	f := figures{isByLabel: true, Records: []string{"mon", "mail"}}
+	if got := f.recorders(); !slices.Equal(got, []string{"2 servers"}) {
+		t.Errorf("got %q, want 2 servers", got)
 	}
 }
 
