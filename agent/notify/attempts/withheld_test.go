@@ -86,3 +86,23 @@ func TestMergeWithheld_problemThatComesBackIsOneRow(t *testing.T) {
 		t.Errorf("got %v, want only the row that lasts", got)
 	}
 }
+
+// An agent that is cut off doesn't see a local check of another server, so for that agent the problem ends and comes back.
+func TestMergeWithheld_cutSplitsNoProblem(t *testing.T) {
+	beforeCut := withheldAt(time.Now(), notify.Silenced, "db1")
+	beforeCut.IsOnDuty = true
+	for _, lasts := range []bool{true, false} {
+		whole := withheldAt(beforeCut.Since, notify.Silenced, "db1")
+		whole.Until = whole.Since.Add(time.Hour)
+		whole.Lasts = lasts
+		afterCut := whole
+		afterCut.MayBeCutOff = true
+		got := MergeWithheld([]Answer{
+			{Agent: "web1", Withheld: []notify.Withheld{beforeCut, afterCut}},
+			{Agent: "web2", Withheld: []notify.Withheld{whole}},
+		}, time.Time{}, nil)
+		if len(got) != 1 || !got[0].Until.Equal(whole.Until) {
+			t.Errorf("got %v, want one row for the whole time", got)
+		}
+	}
+}
