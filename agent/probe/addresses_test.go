@@ -63,8 +63,9 @@ func TestAddresses_earlierErrorMakesNoTimeoutCertain(t *testing.T) {
 }
 
 func TestAddresses_agentThatLosesIPv6BlamesNoWebsite(t *testing.T) {
-	withNewWebsites(t, 2, 2, func(in *internet) {
+	withNewWebsites(t, 3, 3, func(in *internet) {
 		in.change(func() {
+			in.address["site2.test"] = "fd00::3" // next door, where IPv6 still works
 			in.address["site0.test"] = "2001:db8::1 192.0.2.1"
 			in.address["site1.test"] = "2001:db8::2 192.0.2.2"
 		})
@@ -75,6 +76,38 @@ func TestAddresses_agentThatLosesIPv6BlamesNoWebsite(t *testing.T) {
 		})
 		if found, _ := in.await(10*time.Minute, failsOrIsMixed); len(found) > 0 {
 			t.Errorf("got %+v, want no problem", found[0].Web.Bad)
+		}
+	})
+}
+
+// A watcher without IPv6 can't refute timeouts at any of these addresses, so they count as one.
+func TestAddresses_timeoutsOverIPv6AloneAreNotSpread(t *testing.T) {
+	for second, want := range map[string]bool{"2001:db8::2": false, "192.0.2.2": true} {
+		withNewWebsites(t, 1, 1, func(in *internet) {
+			in.change(func() { in.address["site0.test"] = "2001:db8::1 192.0.2.1 " + second })
+			in.sweepFor(5 * time.Minute)
+			in.change(func() {
+				in.behavior["2001:db8::1"] = isDark
+				in.behavior[second] = isDark
+			})
+			if r := in.sweepFor(10 * time.Minute)[0]; !isMixed(r) || r.Web.Bad.IsSpread != want {
+				t.Errorf("with %s: got %+v, want a warning whose IsSpread is %t", second, r.Web.Bad, want)
+			}
+		})
+	}
+}
+
+// The reboot of a server covers a website that redirects to it.
+func TestAddresses_serverIsThatOfTheFailedHop(t *testing.T) {
+	withWebsites(t, 1, 1, func(in *internet) {
+		in.change(func() {
+			in.address["www.test"] = "192.0.2.9"
+			in.behavior["192.0.2.9"] = isDark
+			in.redirects = true
+			in.location = "http://www.test/next"
+		})
+		if failures, _ := in.watch(2 * time.Minute); len(failures) != 1 || failures[0].Web.Server != "server at [192.0.2.9]" {
+			t.Errorf("got %+v, want a failure at the server of www.test", failures)
 		}
 	})
 }

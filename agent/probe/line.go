@@ -25,6 +25,8 @@ func (l *line) noteAnswer(r *siteResult, now time.Time) {
 	}
 }
 
+func (w *websites) isFar(addr string) bool { return w.cfg.IsFar != nil && w.cfg.IsFar(addr) }
+
 // lineOf returns the line that a request has needed. An answer from next door says nothing about the uplink.
 func (w *websites) lineOf(r *siteResult) *line {
 	if r.Web.IsFar {

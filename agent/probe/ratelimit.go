@@ -32,6 +32,14 @@ func (s *site) isLimited() bool {
 	return isRefused || (s.last.Err == nil && s.last.began.Sub(s.limitedAt) < WarningLasts)
 }
 
+// shortenPause ends a long pause after a minute. Callers still get the good result from before it, which would outvote
+// the other watchers if the website has died.
+func (s *site) shortenPause() {
+	if s.timer.Stop() {
+		s.timer.Reset(time.Until(s.last.began.Add(turnEvery)))
+	}
+}
+
 // pauseForLimit returns the time until the next request to a website that is limited. If the user accepts the status 429,
 // there is no warning, and so no long pause.
 func (r *siteResult) pauseForLimit() time.Duration {

@@ -17,7 +17,6 @@ func TestRateLimit_getsAPause(t *testing.T) {
 				in.behaveAll(429)
 			})
 			in.sweepFor(25 * time.Second)
-			in.call.IsDisputed = true
 			r := in.sweep()[0]
 			if r.Err != nil || isMixed(r) != (want > time.Minute) {
 				t.Errorf("Retry-After %q: got %v with %+v, want a warning only for a long pause", retryAfter, r.Err, r.Web.Bad)
@@ -35,6 +34,23 @@ func TestRateLimit_getsAPause(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestRateLimit_failureOfAnotherWatcherShortensThePause(t *testing.T) {
+	withWebsites(t, 1, 1, func(in *internet) {
+		in.change(func() {
+			in.retryAfter = "300"
+			in.behaveAll(429)
+		})
+		in.sweepFor(25 * time.Second)
+		in.call.IsDisputed = true
+		in.sweepFor(2 * time.Minute)
+		in.change(func() {
+			if got := in.requests["192.0.2.0"]; len(got) != 2 || got[1].Sub(got[0]) != time.Minute {
+				t.Errorf("got requests at %v, want two that are a minute apart", got)
+			}
+		})
+	})
 }
 
 func TestRateLimit_hidesNoOtherBadAnswer(t *testing.T) {

@@ -85,19 +85,22 @@ func (t *task) isConfirmedByAny() bool {
 	return isConfirmedFailure(t.Own) || slices.ContainsFunc(t.Opinions, isConfirmedFailure)
 }
 
-// noWatcherFinds reports whether the lookups of a website's name fail for all of its watchers. Without news from any of
-// them, it returns fallback.
+// noWatcherFinds reports whether the lookups of a website's name fail for all of its watchers that ask a name server.
+// Without news from any of them, it returns fallback.
 func (s *sweep) noWatcherFinds(t *task, fallback bool) bool {
 	var fails []bool
-	if t.isProbedHere {
+	switch {
+	case t.skipsNameServers():
+	case t.isProbedHere:
 		fails = append(fails, t.node.Warning.LookupFails)
-	} else {
+	default:
 		for _, e := range s.firstHandResults(t) {
 			fails = append(fails, e.Web.LookupFails)
 		}
 	}
 	for _, self := range s.otherWatchersAnswers(t) {
-		if hasSwept := self.NotOnline() != nil; hasSwept {
+		hasSwept := self.NotOnline() != nil
+		if hasSwept && !slices.Contains(self.NotLookedUp, t.entry.ID) {
 			fails = append(fails, slices.Contains(self.NotFound, t.entry.ID))
 		}
 	}
@@ -105,6 +108,19 @@ func (s *sweep) noWatcherFinds(t *task, fallback bool) bool {
 		return fallback
 	}
 	return !slices.Contains(fails, false)
+}
+
+// skipsNameServers reports whether this agent watches a website without asking a name server. Its entry in /etc/hosts says
+// nothing about what visitors find.
+func (t *task) skipsNameServers() bool {
+	return t.isProbedHere && t.Own != nil && t.Own.Web != nil && t.Own.Web.SkipsNameServers
+}
+
+// isNotFoundByAnother reports whether another watcher can't look up a website's name.
+func (s *sweep) isNotFoundByAnother(t *task) bool {
+	return slices.ContainsFunc(s.otherWatchersAnswers(t), func(self *awa.Self) bool {
+		return slices.Contains(self.NotFound, t.entry.ID)
+	})
 }
 
 // websiteNews returns what this agent's ping answers tell about its websites. It takes m.mu.
@@ -124,6 +140,7 @@ func (s *sweep) websiteNews() awa.WebsiteNews {
 		addIf(&news.Disputed, s.disputes(t))
 		addIf(&news.Abstains, s.abstains(t))
 		addIf(&news.NotFound, t.node.Warning.LookupFails)
+		addIf(&news.NotLookedUp, t.skipsNameServers() && s.isNotFoundByAnother(t))
 		if own := t.node.badAnswers; own != nil && len(news.BadAnswers) < awa.MaxWebsiteNews {
 			bad := *own
 			bad.Error = words.Shorten(bad.Error, maxDeviceError)

@@ -15,6 +15,8 @@ type WebsiteNews struct {
 	Abstains []uint64 `json:"abstains,omitempty"`
 	// NotFound are the websites whose names the watcher can't look up.
 	NotFound []uint64 `json:"not_found,omitempty"`
+	// NotLookedUp are those of another watcher's NotFound for which this one asks no name server.
+	NotLookedUp []uint64 `json:"not_looked_up,omitempty"`
 	// Renewed has the Unix times at which the watcher has just got a good certificate in place of one that was due.
 	Renewed map[uint64]int64 `json:"renewed,omitempty"`
 }

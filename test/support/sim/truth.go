@@ -57,6 +57,7 @@ type state struct {
 	reply           Reply // of a website
 	hasDeadDomain   bool  // the name servers of a website's own domain are silent
 	hasDeadResolver bool  // only this agent's lookups fail
+	usesHostsFile   bool  // this agent asks no name server for websites
 
 	boots int
 	// notesCrashes is set if its agent reports unexpected reboots, which the first releases don't. ranUntil is when that

@@ -47,6 +47,18 @@ func TestNameWarnsOnlyIfNoWatcherFindsIt(t *testing.T) {
 	})
 }
 
+func TestHostsFileOfOneWatcherHidesNoDeadDomain(t *testing.T) {
+	playWatchers(t, func(w *sim.World, chat *sim.Service, agents []string, first string) {
+		w.UseHostsFile(first)
+		watchState(w, 3*time.Minute, agents, report.OK)
+		w.SetDomain("w1", false)
+		chat.Want(3*time.Minute, "*name of w1*")
+		chat.Want(15 * time.Minute)
+		w.SetDomain("w1", true)
+		chat.Want(5*time.Minute, "*w1*again*")
+	})
+}
+
 func TestRestartOfAWatcherEndsNoWarning(t *testing.T) {
 	for name, set := range map[string]func(w *sim.World, watcher string){
 		"Some requests to w1": func(w *sim.World, _ string) { w.SetReply(sim.RepliesMixed, "w1") },
@@ -93,6 +105,21 @@ func TestLongPauseForARateLimitIsAWarning(t *testing.T) {
 			w.T().Errorf("got %v, want the alarm about w2 within a minute", got)
 		}
 	})
+}
+
+func TestPauseOfOneWatcherHidesNoDeath(t *testing.T) {
+	for _, death := range []sim.Reply{sim.Replies503, sim.NeverReplies} {
+		playWatchers(t, func(w *sim.World, chat *sim.Service, _ []string, first string) {
+			w.SetReplyTo(sim.AsksForPause, first)
+			chat.Want(100*time.Second, "*Some requests to w1 and w2 fail*rate limit*")
+			w.SetReplyTo(sim.Replies200, first)
+			w.SetReply(death, "w1")
+			isOutage := func(a sim.Arrival) bool { return a.Title == "w1 is offline" }
+			if got := chat.Take(100 * time.Second); !slices.ContainsFunc(got, isOutage) {
+				w.T().Errorf("got %v, want the alarm about w1 within 100 s", got)
+			}
+		})
+	}
 }
 
 func TestAgentsThatHaveGivenAWebsiteUpAreAskedBeforeItIsOffline(t *testing.T) {

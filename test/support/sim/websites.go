@@ -73,6 +73,12 @@ func (w *World) SetResolver(agent string, up bool) {
 	w.set(w.named(agent), func(st *state) { st.hasDeadResolver = !up })
 }
 
+// UseHostsFile puts all names into the /etc/hosts of an agent.
+func (w *World) UseHostsFile(agent string) {
+	w.tell("UseHostsFile", agent)
+	w.set(w.named(agent), func(st *state) { st.usesHostsFile = true })
+}
+
 // SetDomain starts the name servers of a website's own domain, or makes them silent.
 func (w *World) SetDomain(website string, up bool) {
 	w.tell("SetDomain", website, up)
@@ -81,6 +87,9 @@ func (w *World) SetDomain(website string, up bool) {
 
 // lookUpWebsite implements probe.Lookup.
 func (p *process) lookUpWebsite(ctx context.Context, host string, r resolve.Renewal) ([]string, resolve.LastLookup, error) {
+	if p.state().usesHostsFile {
+		return []string{p.w.byHost[host].ip}, resolve.LastLookup{Began: time.Now()}, nil
+	}
 	addrs, last, err := p.names.Renew(ctx, host, r)
 	last.UsedNameServer = true // resolve.Names sees only the queries of the system's resolver
 	return addrs, last, err
