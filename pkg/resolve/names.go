@@ -59,7 +59,7 @@ type hostName struct {
 	queuedAt     time.Time     // when Keep queued that lookup
 	began        time.Time     // when the last lookup began
 	lookedUp     time.Time     // when the last lookup began that has ended
-	hasQueried   atomic.Bool   // a lookup has sent a query to a name server
+	hasQueried   atomic.Bool   // the last lookup has sent a query to a name server
 	gone         bool          // the name had addresses, was denied, and has not been found since
 }
 
@@ -253,12 +253,13 @@ func (n *Names) run(h *hostName, known bool) {
 
 // resolve asks the name servers.
 func (n *Names) resolve(h *hostName, isPaced bool) (addrs []string, err error) {
+	var hasQueried atomic.Bool
 	// Go's resolver dials once for each query, so this counts search domains and repeats too.
 	counted := func(ctx context.Context, network, addr string) (net.Conn, error) {
 		if isPaced {
 			n.countQuery()
 		}
-		h.hasQueried.Store(true)
+		hasQueried.Store(true)
 		return n.dial(ctx, network, addr)
 	}
 	ctx, cancel := context.WithTimeout(n.ctx, lookupTimeout)
@@ -276,6 +277,7 @@ func (n *Names) resolve(h *hostName, isPaced bool) (addrs []string, err error) {
 		<-n.slots
 	case <-ctx.Done():
 	}
+	h.hasQueried.Store(hasQueried.Load())
 	if err == nil && len(addrs) == 0 { // a name that the resolver doesn't send to name servers
 		err = &net.DNSError{Err: awa.NoSuchHost, Name: host, IsNotFound: true}
 	}

@@ -20,7 +20,7 @@ type LastLookup struct {
 	Began time.Time
 	// HasFailed is set if no name server has answered with addresses or a denial.
 	HasFailed bool
-	// UsedNameServer is set if the name has needed a query. A name in /etc/hosts has not.
+	// UsedNameServer is set if the lookup has needed a query. A name in /etc/hosts has not.
 	UsedNameServer bool
 }
 
