@@ -130,13 +130,21 @@ func TestRun_lossyNodeIsBlockedOneWay(t *testing.T) {
 	})
 }
 
+// If the lossy agent's last answer has needed several retransmissions, it seems to be far away. A check then lacks the time
+// for its opinion, and says that it can't tell.
 func TestRun_deathBesideLossyNode(t *testing.T) {
-	lossCases()["both ways"].run(t, 0, 3*time.Minute, func(w *sim.World) {
-		w.PowerOff("n3")
-		if st := statusIn(w.Check("n1", checkTime), "n3"); st.Verdict != awa.Offline {
-			t.Errorf("the first check says %s, want offline", st.Verdict)
-		}
-	})
+	const seeds = 7
+	firstChecks := map[awa.Verdict]int{}
+	for seed := range uint64(seeds) {
+		lossCases()["both ways"].run(t, seed, 3*time.Minute, func(w *sim.World) {
+			w.PowerOff("n3")
+			firstChecks[statusIn(w.Check("n1", checkTime), "n3").Verdict]++
+			wantWithin30s(t, w, "n3", awa.Offline)
+		})
+	}
+	if offline := firstChecks[awa.Offline]; offline <= seeds/2 || offline+firstChecks[awa.Unjudged] != seeds {
+		t.Errorf("the first checks say %v, want mostly offline, and otherwise unjudged", firstChecks)
+	}
 }
 
 // answerLate makes the first node answer once promptly, and then late in some sweeps.
