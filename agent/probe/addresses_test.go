@@ -80,6 +80,23 @@ func TestAddresses_agentThatLosesIPv6BlamesNoWebsite(t *testing.T) {
 	})
 }
 
+func TestAddresses_agentThatLosesIPv6NextDoorTooBlamesNoWebsite(t *testing.T) {
+	withNewWebsites(t, 2, 2, func(in *internet) {
+		in.change(func() {
+			in.address["site0.test"] = "2001:db8::1 192.0.2.1"
+			in.address["site1.test"] = "fd00::2 10.0.0.2"
+		})
+		in.sweepFor(3 * time.Minute)
+		in.change(func() {
+			in.behavior["2001:db8::1"] = isDark
+			in.behavior["fd00::2"] = isDark
+		})
+		if found, _ := in.await(10*time.Minute, failsOrIsMixed); len(found) > 0 {
+			t.Errorf("got %+v, want no problem", found[0].Web.Bad)
+		}
+	})
+}
+
 // A watcher without IPv6 can't refute timeouts at any of these addresses, so they count as one.
 func TestAddresses_timeoutsOverIPv6AloneAreNotSpread(t *testing.T) {
 	for second, want := range map[string]bool{"2001:db8::2": false, "192.0.2.2": true} {
