@@ -23,6 +23,7 @@ func (s *sweep) concludeWebsite(t *task, st *awa.NodeStatus) {
 	s.noteRenewal(t)
 	if t.isProbedHere && t.Own.IsCertain() && t.Own.Web != nil {
 		t.node.Warning.LookupFails = t.Own.Web.LookupFails
+		t.node.isNameFound = !t.Own.Web.LookupFails && !t.Own.Web.SkipsNameServers
 	}
 	isFromContact := s.list.isOutboundOnly && !t.isProbedHere
 	if st.Web == nil || isFromContact {
@@ -38,6 +39,7 @@ func (s *sweep) concludeWebsite(t *task, st *awa.NodeStatus) {
 	st.Web = &web
 	if !t.isProbedHere { // this agent may have to stand in for a watcher
 		t.node.Warning.LookupFails = web.LookupFails
+		t.node.isNameFound = false
 	}
 }
 
@@ -90,7 +92,7 @@ func (t *task) isConfirmedByAny() bool {
 func (s *sweep) noWatcherFinds(t *task, fallback bool) bool {
 	var fails []bool
 	switch {
-	case t.skipsNameServers():
+	case s.abstainsFromLookup(t):
 	case t.isProbedHere:
 		fails = append(fails, t.node.Warning.LookupFails)
 	default:
@@ -110,16 +112,15 @@ func (s *sweep) noWatcherFinds(t *task, fallback bool) bool {
 	return !slices.Contains(fails, false)
 }
 
-// skipsNameServers reports whether this agent watches a website without asking a name server. Its entry in /etc/hosts says
-// nothing about what visitors find.
-func (t *task) skipsNameServers() bool {
-	return t.isProbedHere && t.Own != nil && t.Own.Web != nil && t.Own.Web.SkipsNameServers
-}
-
-// isNotFoundByAnother reports whether another watcher can't look up a website's name.
-func (s *sweep) isNotFoundByAnother(t *task) bool {
+// abstainsFromLookup reports whether this agent has a name in /etc/hosts that another watcher can't look up. The entry says
+// nothing about what visitors find. But a watcher that also fails for a name that this agent finds has a broken resolver.
+func (s *sweep) abstainsFromLookup(t *task) bool {
+	if !t.isProbedHere || t.Own == nil || t.Own.Web == nil || !t.Own.Web.SkipsNameServers {
+		return false
+	}
+	isFoundHere := func(id uint64) bool { return s.m.nodes[id] != nil && s.m.nodes[id].isNameFound }
 	return slices.ContainsFunc(s.otherWatchersAnswers(t), func(self *awa.Self) bool {
-		return slices.Contains(self.NotFound, t.entry.ID)
+		return slices.Contains(self.NotFound, t.entry.ID) && !slices.ContainsFunc(self.NotFound, isFoundHere)
 	})
 }
 
@@ -140,7 +141,7 @@ func (s *sweep) websiteNews() awa.WebsiteNews {
 		addIf(&news.Disputed, s.disputes(t))
 		addIf(&news.Abstains, s.abstains(t))
 		addIf(&news.NotFound, t.node.Warning.LookupFails)
-		addIf(&news.NotLookedUp, t.skipsNameServers() && s.isNotFoundByAnother(t))
+		addIf(&news.NotLookedUp, s.abstainsFromLookup(t))
 		if own := t.node.badAnswers; own != nil && len(news.BadAnswers) < awa.MaxWebsiteNews {
 			bad := *own
 			bad.Error = words.Shorten(bad.Error, maxDeviceError)

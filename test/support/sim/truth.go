@@ -54,10 +54,10 @@ type state struct {
 	ssh          SSH     // of a node that is watched by port 22
 	sshStallsFor *server // the agent that gets no greeting, or nil
 
-	reply           Reply // of a website
-	hasDeadDomain   bool  // the name servers of a website's own domain are silent
-	hasDeadResolver bool  // only this agent's lookups fail
-	usesHostsFile   bool  // this agent asks no name server for websites
+	reply           Reply  // of a website
+	hasDeadDomain   bool   // the name servers of a website's own domain are silent
+	hasDeadResolver bool   // only this agent's lookups fail
+	inHostsFile     string // the website for which this agent asks no name server
 
 	boots int
 	// notesCrashes is set if its agent reports unexpected reboots, which the first releases don't. ranUntil is when that

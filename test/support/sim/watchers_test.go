@@ -49,13 +49,25 @@ func TestNameWarnsOnlyIfNoWatcherFindsIt(t *testing.T) {
 
 func TestHostsFileOfOneWatcherHidesNoDeadDomain(t *testing.T) {
 	playWatchers(t, func(w *sim.World, chat *sim.Service, agents []string, first string) {
-		w.UseHostsFile(first)
+		w.AddToHostsFile(first, "w1")
 		watchState(w, 3*time.Minute, agents, report.OK)
 		w.SetDomain("w1", false)
 		chat.Want(3*time.Minute, "*name of w1*")
 		chat.Want(15 * time.Minute)
 		w.SetDomain("w1", true)
 		chat.Want(5*time.Minute, "*w1*again*")
+	})
+}
+
+func TestDeadResolverBesideAHostsFileBlamesNoDomain(t *testing.T) {
+	sim.Run(t, sim.Options{Agents: 2, Websites: 2}, func(w *sim.World) {
+		chat := w.AddChannel(sim.Channel{Name: "chat", IsShared: true})
+		w.AddToHostsFile("n1", "w1")
+		w.Begin()
+		chat.Want(2 * time.Minute)
+		w.SetResolver("n2", false)
+		watchState(w, 5*time.Minute, numbered("n", 2), report.OK)
+		chat.Want(0)
 	})
 }
 

@@ -73,10 +73,10 @@ func (w *World) SetResolver(agent string, up bool) {
 	w.set(w.named(agent), func(st *state) { st.hasDeadResolver = !up })
 }
 
-// UseHostsFile puts all names into the /etc/hosts of an agent.
-func (w *World) UseHostsFile(agent string) {
-	w.tell("UseHostsFile", agent)
-	w.set(w.named(agent), func(st *state) { st.usesHostsFile = true })
+// AddToHostsFile puts the name of a website into the /etc/hosts of an agent.
+func (w *World) AddToHostsFile(agent, website string) {
+	w.tell("AddToHostsFile", agent, website)
+	w.set(w.named(agent), func(st *state) { st.inHostsFile = website })
 }
 
 // SetDomain starts the name servers of a website's own domain, or makes them silent.
@@ -87,7 +87,7 @@ func (w *World) SetDomain(website string, up bool) {
 
 // lookUpWebsite implements probe.Lookup.
 func (p *process) lookUpWebsite(ctx context.Context, host string, r resolve.Renewal) ([]string, resolve.LastLookup, error) {
-	if p.state().usesHostsFile {
+	if p.state().inHostsFile == p.w.byHost[host].name {
 		return []string{p.w.byHost[host].ip}, resolve.LastLookup{Began: time.Now()}, nil
 	}
 	addrs, last, err := p.names.Renew(ctx, host, r)
