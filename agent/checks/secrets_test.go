@@ -12,6 +12,7 @@ func TestPublicText(t *testing.T) {
 		`https://geheim@git/a and redis://:ge@heim@db`:      `https://…@git/a and redis://…@db`,
 		`amqp://app:ge/he?i|m@mq/jobs`:                      `amqp://…@mq/jobs`,
 		`http://api?to=a@b&token=geheim`:                    `http://api?…`,
+		`localhost:8080?token=geheim is down`:               `localhost:8080?… is down`,
 		`no answer from api.example?token=geheim`:           `no answer from api.example?…`,
 		`http://api:80/?to=a@b&token=geheim`:                `http://api:80/?…`,
 		`http://a:geheim@api/?to=a@b&token=geheim`:          `http://…@api/?…`,
@@ -28,6 +29,7 @@ func TestPublicText(t *testing.T) {
 		`OK /a?token=geheim|time=1s size=2`:                 `OK /a?…`,
 
 		`{"url":"http:\/\/api:80\/","to":"ops@example"}`: "",
+		`cpu 71.5?C, php8.2-?fpm`:                        "",
 		`http://[::1]:80/users/@me is slow`:              "",
 		`Is /var mounted? Or /srv? Ask ops@example`:      "",
 	} {
