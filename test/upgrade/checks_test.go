@@ -26,7 +26,7 @@ var checkCommands = map[string]struct {
 	"plain":  {command: `echo -w 10% a#b`, text: "-w 10% a#b"},
 	"quotes": {command: `printf [%s] 'a; $b' "c d" e\ f ''`, text: "[a; $b][c d][e f][]"},
 	"shell":  {command: `sh -c 'echo $((1 + 2)) | cat'`, text: "3"},
-	"url":    {command: `echo localhost?a=[1] ^a$`, text: "localhost?a=[1] ^a$"},
+	"url":    {command: `echo ?a=[1] ^a$`, text: "?a=[1] ^a$"},
 	"args":   {command: map[string]any{"args": []string{"echo", "$a", "/*", "#"}}, text: "$a /* #"},
 
 	"inner-shell":     {`sh -c "test $(echo 3) -lt 100 && echo short"`, "short", "ed740e50"},
