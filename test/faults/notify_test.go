@@ -33,19 +33,27 @@ func TestNotify(t *testing.T) {
 	r.cutOff()
 	others[1].kill()
 	// Each agent says so when none has a way.
-	cannotSend := regexp.MustCompile(say.Pattern(say.Of(awa.NotNotified).Headline, leader.name+`[^.]*`))
-	testaid.Await(t, 2*time.Minute, func() error {
-		if got := c.ask(leader); !cannotSend.MatchString(got.Text) {
+	c.awaitNotNotified(leader, leader.name+`[^.]*`, true)
+	r.clearFirewall()
+	r.dropFrom(leader.host)
+	r.awaitOnly(say.Offline(others[0].name), say.Offline(others[1].name))
+	// An agent that starts doesn't know that the service has just been away, and would report the others' last failure.
+	c.awaitNotNotified(leader, `[^.]*`, false)
+	others[0].start()
+	r.awaitOnly(say.Offline(others[0].name), say.Offline(others[1].name), say.Back(others[0].name))
+	r.compare()
+}
+
+// awaitNotNotified waits until an agent says, or stops saying, that the nodes of a pattern can't send notifications.
+func (c *cluster) awaitNotNotified(asked *agent, nodes string, want bool) {
+	c.t.Helper()
+	cannotSend := regexp.MustCompile(say.Pattern(say.Of(awa.NotNotified).Headline, nodes))
+	testaid.Await(c.t, 2*time.Minute, func() error {
+		if got := c.ask(asked); cannotSend.MatchString(got.Text) != want {
 			return fmt.Errorf("%s", got.Text)
 		}
 		return nil
 	})
-	r.clearFirewall()
-	r.dropFrom(leader.host)
-	r.awaitOnly(say.Offline(others[0].name), say.Offline(others[1].name))
-	others[0].start()
-	r.awaitOnly(say.Offline(others[0].name), say.Offline(others[1].name), say.Back(others[0].name))
-	r.compare()
 }
 
 // awaitOnly waits until exactly these titles have arrived, ignoring durations and repeats. It
